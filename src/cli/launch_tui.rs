@@ -18,6 +18,7 @@ use crate::tui::widgets::theme::THEMES;
 
 /// The subdirectory of the data directory that holds saved replays.
 const REPLAYS_DIR: &str = "replays";
+const THEME_FILE: &str = "theme.txt";
 /// Limits on the words and bytes of a title used in a replay's file name. File systems allow 255
 /// bytes per name, and some encrypted ones only 143.
 const NAME_WORDS_MAX: usize = 6;
@@ -83,8 +84,7 @@ fn has_true_colour() -> bool {
 
 /// Runs the terminal UI until the user quits.
 pub fn open(start: Start, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitCode> {
-    super::output::progress_line::stop();
-    tui::run(start, options(own, look)).map_err(CliError::Terminal)
+    run(start, options(own, look), tui::terminal::WITHOUT_TERMINAL, &|_| {})
 }
 
 /// Runs the terminal UI, starting at the screen that `prepare` opens. `instead` is what works without a
@@ -95,9 +95,32 @@ pub fn open_with(
     instead: &str,
     prepare: &dyn Fn(&mut tui::State),
 ) -> Result<ExitCode> {
+    run(Start::Home, options(own, look), instead, prepare)
+}
+
+fn run(
+    start: Start,
+    options: Options,
+    instead: &str,
+    prepare: &dyn Fn(&mut tui::State),
+) -> Result<ExitCode> {
     super::output::progress_line::stop();
-    tui::terminal::run_prepared(Start::Home, options(own, look), instead, prepare)
-        .map_err(CliError::Terminal)
+    let prepare = |state: &mut tui::State| {
+        state.app_mut().keep_theme = Some(keep_theme);
+        prepare(state);
+    };
+    tui::terminal::run_prepared(start, options, instead, &prepare).map_err(CliError::Terminal)
+}
+
+fn keep_theme(name: &str) -> std::result::Result<(), String> {
+    let folder = files::data_folder().ok_or_else(no_data_dir_error)?;
+    files::write(&folder.join(THEME_FILE), name).map_err(|error| error.to_string())
+}
+
+/// Returns the theme that the user chose last, unless this release does not have it.
+fn kept_theme() -> Option<String> {
+    let text = files::read(&files::data_folder()?.join(THEME_FILE), files::FILE_MAX_BYTES).ok()?;
+    theme(text.trim()).ok()
 }
 
 /// Builds the options of the UI from the flags, the environment and the configuration files.
@@ -116,7 +139,7 @@ pub fn options(own: Vec<PathBuf>, look: DisplayOptions) -> Options {
     Options {
         keys,
         notice,
-        theme: look.theme.unwrap_or_else(|| THEMES[0].0.to_owned()),
+        theme: look.theme.or_else(kept_theme).unwrap_or_else(|| THEMES[0].0.to_owned()),
         ascii: look.ascii || is_ascii_locale(),
         no_mouse: look.no_mouse,
         true_colour: has_true_colour(),

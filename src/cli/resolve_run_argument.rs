@@ -250,11 +250,12 @@ pub(super) fn scenario_text(argument: &str) -> Option<String> {
     decode(argument, &files::read_bytes(path, FILE_BYTES_MAX as u64).ok()?).ok()
 }
 
-/// Returns whether an argument refers to a file: the path exists, or it has an extension or a
-/// directory.
+/// Returns whether an argument refers to a file: one has that name, or it has an extension or a
+/// directory. A folder does not hide a built-in name.
 pub fn is_file(argument: &str) -> bool {
     let path = Path::new(argument);
-    path.exists() || path.extension().is_some() || path.components().count() > 1
+    let is_folder_name = path.is_dir() && path.file_name().is_some();
+    path.exists() && !is_folder_name || path.extension().is_some() || path.components().count() > 1
 }
 
 fn unknown_name_error(name: &str) -> String {

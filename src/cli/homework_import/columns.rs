@@ -5,16 +5,18 @@ use super::extract_replay_tokens::TOKEN_MARK;
 use super::split_rows::Row;
 use super::spreadsheet_header_words::classify_heading;
 
-/// Returns the row of the heading `wanted`, unless it is a number, and the index of its column.
+/// Returns the row of the heading `wanted`, and the index of its column. A number is a
+/// position, unless only a heading can be meant.
 pub(super) fn find(rows: &[Row], wanted: &str) -> Result<(Option<usize>, usize), String> {
     let width = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
     let plain = |text: &str| super::name_detection::trim(text).to_lowercase();
-    let found = match wanted.parse::<usize>() {
-        Ok(number) => (1..=width).contains(&number).then(|| (None, number - 1)),
-        Err(_) => rows.iter().enumerate().find_map(|(index, row)| {
+    let by_heading = || {
+        rows.iter().enumerate().find_map(|(index, row)| {
             Some((Some(index), row.cells.iter().position(|cell| plain(cell) == plain(wanted))?))
-        }),
+        })
     };
+    let number = wanted.parse::<usize>().ok().filter(|it| (1..=width).contains(it));
+    let found = number.map(|it| (None, it - 1)).or_else(by_heading);
     found.ok_or_else(|| {
         format!("there is no column `{wanted}`; expected a heading, or a number from 1 to {width}")
     })

@@ -17,6 +17,8 @@ use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::screen_context::screen::{Request, Screen};
 use crate::tui::screen_context::{Context, Practice};
 
+type KeepTheme = fn(&str) -> Result<(), String>;
+
 #[derive(Debug, Default)]
 pub(crate) struct App {
     screens: Vec<Layer>,
@@ -27,6 +29,8 @@ pub(crate) struct App {
     /// The cluster that runs on the home screen.
     pub(super) showcase: Option<Showcase>,
     pub(super) practice: Practice,
+    /// Saves the name of a theme that the user has chosen.
+    pub keep_theme: Option<KeepTheme>,
     /// The selected item in the menu of fault variants.
     pub(super) variant_index: usize,
 }
@@ -64,6 +68,7 @@ impl State {
             overlays: Vec::new(),
             pending: None,
             showcase: None,
+            keep_theme: None,
             variant_index: 0,
             practice: Practice { cases: 0, briefs: Vec::new() },
         };

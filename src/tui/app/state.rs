@@ -329,11 +329,12 @@ impl State {
 
     /// Switches to the named theme, or shows a message if it does not exist.
     pub fn take_theme(&mut self, name: &str) {
-        let lab = self.lab.as_ref();
-        let names = lab.map_or_else(Names::default, |lab| Names::of(lab.session().scenario()));
-        match resolve_theme(&self.options, name) {
-            Some(theme) => self.theme = theme.with_names(names),
-            None => self.say(format!("There is no theme `{name}`.")),
+        let Some(theme) = resolve_theme(&self.options, name) else {
+            return self.say(format!("There is no theme `{name}`."));
+        };
+        self.theme = theme.with_names(self.scenario().map(Names::of).unwrap_or_default());
+        if let Some(Err(reason)) = self.app().keep_theme.map(|keep| keep(name)) {
+            self.say(reason);
         }
     }
 
@@ -354,7 +355,6 @@ impl State {
         Context {
             front: self.front(),
             stacked: self.app().top().filter(|screen| !screen.is_dialog()).map(Screen::name),
-
             is_in_home_list: self.home.is_in_list(),
             practice: &self.app().practice,
             open_screen: self.place,

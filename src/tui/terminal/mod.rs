@@ -47,6 +47,7 @@ const ANALYSIS_WORK_MAX: Duration = Duration::from_millis(24);
 const LESSON_POLL: Duration = Duration::from_secs(1);
 /// Polling interval for commands from a talk's speaker notes window.
 const NOTES_POLL: Duration = Duration::from_millis(100);
+pub(crate) const WITHOUT_TERMINAL: &str = "`faultlab run SCENARIO.ron`";
 /// Exit code for invalid input or a missing terminal.
 const EXIT_BAD_INPUT: u8 = 2;
 
@@ -61,7 +62,7 @@ type Screen = ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>;
 /// Fails on a terminal I/O error. If there is no terminal, prints one line to standard error and
 /// returns exit code 2 instead.
 pub fn run(start: Start, options: Options) -> Result<ExitCode> {
-    run_prepared(start, options, "`faultlab run SCENARIO.ron`", &|_| {})
+    run_prepared(start, options, WITHOUT_TERMINAL, &|_| {})
 }
 
 /// Like [`run`], but lets `prepare` open a screen that `Start` has no variant for.

@@ -265,6 +265,9 @@ fn the_columns_are_reported_and_can_be_chosen() {
         "Bob"
     );
     assert_eq!(grade(&list, &["--name-column", "Pupil"]).code, Some(2));
+    let by_year = list.replace("Draft,Final", "2024,2025");
+    let chosen = |column| grade(&by_year, &["--csv", "--token-column", column]).out;
+    assert!(chosen("2025") == chosen("4") && chosen("2025") != chosen("2024"));
 }
 
 pub(super) fn stale_read() -> Replay {

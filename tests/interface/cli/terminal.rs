@@ -551,3 +551,30 @@ fn random_events_do_not_panic() {
         assert!(state.lab.is_some(), "in ten thousand events the lab is opened");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_chosen_theme_is_remembered_and_a_flag_overrides_it() {
+    let scratch = crate::scratch::Scratch::new();
+    let folder = scratch.write("keys.ron", r#"{ "theme": ["y"] }"#).path("");
+    let folders = ["FAULTLAB_DATA", "FAULTLAB_CONFIG"].map(|it| (it, folder.to_str().unwrap()));
+    for (args, next) in [(&[][..], "light"), (&[], "projector"), (&["--theme", "default"], "light")]
+    {
+        let mut pty = Pty::start(PROGRAM, args, &folders, (80, 24));
+        pty.wait_text("a live cluster");
+        pty.send("y");
+        pty.wait_text(&format!("Theme: {next}"));
+        pty.send("q");
+        assert_eq!(pty.exit_code(), 0);
+    }
+}
+
+#[test]
+fn a_folder_does_not_hide_a_built_in_name() {
+    let scratch = crate::scratch::Scratch::new();
+    for args in [["learn", "exam"], ["present", "blocking"], ["lab", "steady"]] {
+        std::fs::create_dir(scratch.path(args[1])).unwrap();
+        let opened = scratch.run(&args);
+        assert!(opened.err.contains("needs a terminal"), "{opened:?}");
+    }
+}
