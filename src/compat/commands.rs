@@ -33,7 +33,7 @@ impl Command {
     }
 }
 
-/// All named actions, in footer order.
+/// All named actions, in the order of the help.
 pub static ACTIONS: &[Entry] = &entries::<60>(LAB);
 pub(crate) static TALK_ACTIONS: &[Entry] = &entries::<8>(TALK);
 

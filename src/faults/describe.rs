@@ -279,6 +279,9 @@ impl fmt::Display for FaultSpec {
         match self {
             _ if let Some(sentence) = self.sentence() => sentence.fmt(f),
             FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),
+            FaultSpec::CrashRecovery { node, down: Span::ZERO, .. } => {
+                write!(f, "wipe the disk of {node}")
+            }
             FaultSpec::CrashRecovery { node, disk, down } => {
                 write!(f, "crash {node} for {down}, {}", durability_text(*disk))
             }

@@ -5,9 +5,7 @@
 //! Non-goals: applying faults and checking correctness. A plan is only data, which `sim` executes,
 //! and the oracles check the outcome.
 //!
-//! To add a variant, extend `FaultSpec`, add a `Variant` and a plan to the file of its class, and
-//! handle it in `plan`, `check` and `describe`. To add a class, create a file like
-//! `classes/crash_stop.rs` and list it in `FAULTS`.
+//! `FaultSpec` and `FAULTS` are released and cannot grow. CONTRIBUTING.md says how to add a variant.
 
 pub mod classes;
 pub mod describe;

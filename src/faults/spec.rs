@@ -128,7 +128,8 @@ pub enum FaultSpec {
         /// `ForgetfulDisk` fault is also active.
         #[serde(default)]
         disk: CrashDurability,
-        /// Time until the node restarts.
+        /// Time until the node restarts. With `Wiped` it may be zero, which also wipes the disk of
+        /// a node that has crashed already.
         #[serde(default = "default_downtime")]
         down: Span,
     },

@@ -54,6 +54,9 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
         | FaultSpec::FrozenDisk { node }
         | FaultSpec::Kill { node, down: None }
         | FaultSpec::FullDisk { node } => check_target("node", node, nodes),
+        FaultSpec::CrashRecovery { node, disk: CrashDurability::Wiped, down: Span::ZERO } => {
+            check_target("node", node, nodes)
+        }
         FaultSpec::CrashRecovery { node, down, .. }
         | FaultSpec::Kill { node, down: Some(down) } => {
             check_target("node", node, nodes)?;

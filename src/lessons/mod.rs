@@ -11,10 +11,8 @@
 //! determines what happens. A step is graded on the events of the run, never on the keys pressed.
 //! Rendering belongs in `tui` and file access in `cli`.
 //!
-//! To add a lesson, put a file in `lessons/` and list it in `LESSONS`. To add a predicate, add a
-//! `Predicate` variant and handle it in `conditions` and `validate::predicates`. To add a kind of
-//! step, add a `LessonStep` variant and handle it in `format::accessors`, `validate`, `tutor` and
-//! `lint`.
+//! CONTRIBUTING.md says how to add a lesson. The types of versions 1 and 2 are released and cannot
+//! grow, so new features belong in `story`.
 
 mod builtin;
 pub mod conditions;

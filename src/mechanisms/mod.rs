@@ -11,8 +11,8 @@
 //!
 //! Non-goals: claiming that a mechanism helps. To find out, turn it off and repeat the run.
 //!
-//! To add a mechanism, add an entry to the file for its topic, or add a file and list it in
-//! `MECHANISMS`.
+//! The lists in `catalogue` are released with their lengths. To add a mechanism, give it a file of its
+//! own, and list that in `MECHANISMS`.
 
 pub mod catalogue;
 pub mod circuit_breaker;

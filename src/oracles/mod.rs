@@ -8,8 +8,7 @@
 //! `causes`). Oracles receive no message records, so verdicts do not depend on whether messages are
 //! traced.
 //!
-//! To add an oracle, create a file with its `KIND` and `PROPERTY` in `errors`, `failures` or
-//! `progress`, and list the `PROPERTY` in `CATALOGUE`.
+//! CONTRIBUTING.md says how to add an oracle.
 
 pub(crate) mod client_harm;
 pub(crate) mod display_names;

@@ -5,7 +5,7 @@
 //! `common`. Non-goals: faults, clients and correctness checks. A protocol is unaware of the faults
 //! injected into it.
 //!
-//! To add a protocol, add a module that implements `sim::Protocol` and an entry in the catalogue.
+//! `ProtocolSpec` is released and cannot grow. CONTRIBUTING.md says how to add a custom protocol.
 
 pub mod byzantine_generals;
 pub mod common;

@@ -107,7 +107,6 @@ impl<'a> Head<'a> {
 /// Announces a new run at the right of a row, with its title if that fits. Returns the columns used.
 fn draw_new_run(title: &str, at: Rect, canvas: &mut Canvas<'_>) -> u16 {
     let mut spans = vec![(StyleRole::Selection, " NEW RUN ".to_owned())];
-
     if !title.is_empty() && spans::width(&spans) + 1 + title.width() <= (at.width / 2).into() {
         spans.push((StyleRole::Text, format!(" {title}")));
     }

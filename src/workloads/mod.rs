@@ -4,7 +4,7 @@
 //! only what it sent and received. It knows nothing about faults, and leaves checking the responses
 //! to the oracles.
 //!
-//! To add a workload, write a module with its spec and client, and add a variant to `WorkloadSpec`.
+//! `WorkloadSpec` is released, so it cannot get another workload.
 
 pub mod any_client;
 mod detect_unhealthy_nodes;

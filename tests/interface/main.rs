@@ -70,6 +70,7 @@ mod tui {
     mod incident;
     mod keys;
     mod lesson_screen;
+    mod offers;
     mod outage_labels;
     mod overview;
     mod panes;

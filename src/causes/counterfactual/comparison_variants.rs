@@ -12,7 +12,7 @@ pub use crate::compat::types::causes_counterfactual_variants::*;
 use crate::lab::parse::name_lookup;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::text::fault_descriptions;
-use crate::lab::{Change, ComparisonRun, Incident, Session};
+use crate::lab::{Change, ComparisonRun, Incident, Scenario, Session};
 use crate::oracles::client_harm::Harm;
 use crate::sim::{FaultId, Instant};
 
@@ -73,11 +73,13 @@ impl RunVariant {
         let named = incident
             .map(|other| RunVariant::Named(other.name.clone(), Change::Setting(other.set.clone())));
         let mut all: Vec<RunVariant> = without.chain(named).collect();
-        for change in
-            changes.filter(|change| change.affects(session)).chain(Change::algorithms(scenario))
-        {
+        let protocols = Change::algorithms(&Scenario { switches: Vec::new(), ..scenario.clone() });
+        let written = as_written(session);
+        for change in changes.filter(|change| change.affects(session)).chain(protocols) {
+            let can_begin =
+                change.start(&written, session.custom_protocol(), session.seed()).is_some();
             let other = RunVariant::With(change);
-            if !all.contains(&other) {
+            if can_begin && !all.contains(&other) {
                 all.push(other);
             }
         }

@@ -5,7 +5,7 @@
 //! timeline show. The file never dictates an outcome. Facts documented by the sources are stored
 //! separately, and `compare_with_sources` compares the run with them.
 //!
-//! To add a built-in incident, put its file in `assets/incidents` and list it in `INCIDENTS`.
+//! CONTRIBUTING.md says how to add a built-in incident.
 
 pub mod builtin_summaries;
 mod compare_with_sources;

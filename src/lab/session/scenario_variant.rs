@@ -7,6 +7,7 @@ use std::fmt;
 use super::command::Origin;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::RUN_MAX;
+use crate::lab::scenario::script::port;
 use crate::lab::scenario::script::{BY_HAND, Line};
 use crate::lab::scenario::{
     PlannedFault, PlannedSwitch, Scenario, TopologySpec, build_simulation, overrides,
@@ -102,7 +103,10 @@ impl Change {
         custom: Option<&CustomProtocol>,
         seed: u64,
     ) -> Option<Session> {
-        let custom = custom.filter(|_| !matches!(self, Change::Algorithm(_)));
+        if let Change::Algorithm(_) = self {
+            let changed = self.apply(&Scenario { switches: Vec::new(), ..scenario.clone() })?;
+            return Some(Session::start(port::adapt(scenario, changed, seed)?, None, seed));
+        }
         Some(Session::start(self.apply(scenario)?, custom.cloned(), seed))
     }
 

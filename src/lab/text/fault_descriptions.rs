@@ -224,6 +224,7 @@ fn effect(spec: &FaultSpec, (who, several): (&str, bool), targets: &[Address]) -
             format!("{who} crashed")
         }
         F::CrashRecovery { disk: CrashDurability::UnsyncedLost, .. } => format!("{who} lost power"),
+        F::CrashRecovery { down: Span::ZERO, .. } => format!("{who} lost all data"),
         F::CrashRecovery { .. } => format!("{who} crashed and lost all data"),
         F::Kill { .. } => format!("{who} exited and refuse{s} connections"),
         F::Errors { rate, .. } => format!("{who} fail{s} {} requests", quantifier(*rate)),
@@ -441,6 +442,7 @@ fn happens(session: &Session, fault: &Fault) -> String {
         F::CrashRecovery { disk: CrashDurability::UnsyncedLost, .. } => {
             pick("loses power", "lose power")
         }
+        F::CrashRecovery { down: Span::ZERO, .. } => pick("loses its disk", "lose their disks"),
         F::CrashRecovery { .. } => pick("crashes and loses its disk", "crash and lose their disks"),
         F::Kill { .. } => pick("exits and refuses connections", "exit and refuse connections"),
         F::Pause { .. } => pick("pauses", "pause"),

@@ -7,9 +7,6 @@
 //! - the five properties of Raft's Figure 3, and one vote per term, on which they depend;
 //! - the properties of atomic commitment;
 //! - integrity of stored values, accuracy of membership, and fork accountability.
-//!
-//! To add an oracle, create a file with a `KIND`, a `PROPERTY` and an `Oracle` implementation, and
-//! list the `PROPERTY` in `CATALOGUE`.
 
 pub mod accountability;
 pub mod agreement;

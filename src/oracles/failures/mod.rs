@@ -5,9 +5,6 @@
 //! responses (`latency_slo`), and aggregate service levels (`windowed_slos`). Only the lost-write
 //! oracles inspect the cluster's internal state, so that they detect a loss when it happens rather
 //! than at the next read.
-//!
-//! To add an oracle, create a file with a `KIND`, a `PROPERTY` and an `Oracle` implementation, and
-//! list the `PROPERTY` in `CATALOGUE`.
 
 pub mod available;
 pub mod durable;

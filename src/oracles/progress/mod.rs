@@ -6,9 +6,6 @@
 //!
 //! A looser bound must never give a worse verdict. An oracle therefore uses the bound only as a
 //! deadline, and uses `RECENT` wherever it asks what has happened lately.
-//!
-//! To add an oracle, create a file with a `KIND` of severity `Stall`, a `PROPERTY` and an `Oracle`
-//! implementation, and list the `PROPERTY` in `CATALOGUE`.
 
 pub mod consensus_progress;
 pub mod convergence;

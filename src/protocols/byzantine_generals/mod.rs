@@ -3,8 +3,7 @@
 //! Both are from Lamport, Shostak and Pease, "The Byzantine Generals Problem", ACM TOPLAS
 //! 4(3), 1982. The bound comes from their "Reaching agreement in the presence of faults", JACM
 //! 27(2), 1980. Non-goals: asynchrony (a late message counts as not sent) and a log (each order is
-//! an independent instance). To add a variant, add its message and a match arm where received
-//! orders are handled.
+//! an independent instance).
 //!
 //! | File | Contents |
 //! |---|---|

@@ -2,7 +2,7 @@
 //!
 //! This follows Lamport's "Paxos Made Simple" (2001); section numbers refer to that paper. Every
 //! node is a proposer, an acceptor and a learner (§2.4). Non-goals: membership changes, leases and
-//! Byzantine fault tolerance. To add a rule, put it in the relevant file and cite its section.
+//! Byzantine fault tolerance.
 //!
 //! | File | Contents |
 //! |---|---|

@@ -2,8 +2,7 @@
 //!
 //! Implements the φ accrual failure detector (Hayashibara, Défago, Yared and Katayama, SRDS 2004),
 //! its Akka and Cassandra variants, and a fixed timeout for comparison. Agreement on which nodes
-//! have failed is deliberately omitted: each node relies on its own observations. To add a
-//! detector, add a variant of `Detector` and its match arm in `suspicion_level.rs`.
+//! have failed is deliberately omitted: each node relies on its own observations.
 //!
 //! | file | concern |
 //! |---|---|

@@ -8,8 +8,7 @@
 //! variant.
 //!
 //! Non-goals: consistent hashing (every node stores every key), vector clocks and siblings (the
-//! losing version is discarded), hinted handoff, Merkle trees, and deletes. To add a rule, put its
-//! switch here and its logic in the matching file.
+//! losing version is discarded), hinted handoff, Merkle trees, and deletes.
 //!
 //! | File | Contents |
 //! |---|---|

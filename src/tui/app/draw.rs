@@ -26,7 +26,7 @@ use crate::tui::views::view_inputs::Drawn;
 use crate::tui::views::view_inputs::{Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::{clear_area, put};
-use crate::tui::widgets::key_row::{Button, KeyHint};
+use crate::tui::widgets::key_row::{KeyHint, KeySpot};
 use crate::tui::widgets::paragraphs::{Prose, split_bottom, split_top, wrapped};
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::{Row, clip, count};
@@ -182,7 +182,6 @@ fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) 
             palette::draw(&state.context(), palette, area, buf, drawn);
         }
         Some(Overlay::Glossary(lookup)) => lookup.draw(&state.theme, area, buf),
-
         Some(Overlay::Share(shared)) => share_token::draw(&state.context(), shared, area, buf),
         Some(Overlay::Prompt(prompt)) => draw_prompt(state, prompt, area, buf, drawn),
     }
@@ -198,7 +197,7 @@ fn draw_details(
     area: Rect,
     buf: &mut Buffer,
     drawn: &mut Drawn,
-) -> Vec<Button> {
+) -> Vec<KeySpot> {
     let classes =
         failure_class_keys::rows(&state.keymap, &lab.faults, &state.theme, area.width - 2);
     let bar = if area.height >= CLASS_BAR_HEIGHT_MIN { classes.len() as u16 } else { 0 };
@@ -360,8 +359,17 @@ pub fn aloud(state: &State) -> String {
     let context = state.context();
     let text = match context.front {
         _ if let Some(toast) = context.toast => toast.to_owned(),
-        Front::Board(_) if let Some(lab) = context.lab => lab.news.text.clone(),
-        Front::Home | Front::Board(_) => home::selected_description(&state.home, &context),
+        Front::Board(_) => context
+            .own_offers()
+            .iter()
+            .map(|it| format!("{}: {} ", context.hints().hint(&it.commands), it.says))
+            .collect::<Vec<_>>()
+            .concat(),
+        Front::Explanation(lab) if let Some(it) = lab.explanation() => {
+            it.brief.lines[it.selected(lab.why.cursor)].text.clone()
+        }
+        Front::Incident(lab) => incident::headline(lab).unwrap_or_default(),
+        Front::Home => home::selected_description(&state.home, &context),
         Front::Screen(screen) => screen.aloud(),
         Front::Exercise(_, lesson) => lesson.page.plain(),
         Front::Manual(lab) => manual::caption(lab),
@@ -369,9 +377,7 @@ pub fn aloud(state: &State) -> String {
             let texts = [&slide.sentence].into_iter().chain(&slide.question).map(Phrase::plain);
             texts.chain([slide.picture().describe()]).collect::<Vec<_>>().join(" ")
         }
-        Front::Explanation(lab) | Front::Slide(lab, _) | Front::Incident(lab) | Front::Lab(lab) => {
-            lab.news.text.clone()
-        }
+        Front::Explanation(lab) | Front::Slide(lab, _) | Front::Lab(lab) => lab.news.text.clone(),
     };
     state.theme.tell(text).into_owned()
 }

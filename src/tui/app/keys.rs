@@ -25,7 +25,7 @@ pub(super) fn handle(state: &mut State, key: Key) {
         _ => {
             state.toast = None;
             let before = (state.place, state.home.selected);
-            let key = as_digit(state, state.keymap.without_alt_graph(key));
+            let key = as_digit(state, state.keymap.as_meant(key));
             route(state, key);
             if (state.place, state.home.selected) != before {
                 state.app_mut().showcase.iter_mut().for_each(Showcase::wake);
@@ -61,6 +61,13 @@ fn route(state: &mut State, key: Key) {
         None if state.screen().is_some_and(Screen::is_dialog) => {
             state.keymap.dialog_command(scope, key)
         }
+        // Binding more of the lab's keys here would conflict with keymaps that use them already.
+        None if scope == Scope::Manual => state.keymap.command(scope, key).or_else(|| {
+            state
+                .keymap
+                .command(Scope::Lab, key)
+                .filter(|it| state.context().refusal(*it).is_none())
+        }),
         Some(Overlay::Board(_)) | None => state.keymap.command(scope, key),
     };
     let is_on_page = matches!(state.front(), Front::Board(_));

@@ -8,6 +8,7 @@ mod lesson_layout_lint;
 pub mod mouse_and_arrows;
 #[cfg(feature = "terminal")]
 pub(crate) mod recording;
+mod scrolling;
 mod stack;
 pub mod state;
 pub mod talk_rehearsal;

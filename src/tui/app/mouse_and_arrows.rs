@@ -2,23 +2,20 @@
 
 use ratatui::layout::{Position, Rect};
 
+use super::scrolling::{select_row, wheel};
 use super::state::{Overlay, State};
 use crate::lab::Seek;
 use crate::lab::trace_queries::service_traffic::Flow;
-use crate::sim::{Address, EventId};
+use crate::sim::Address;
 use crate::tui::app;
 use crate::tui::app::controllers;
 use crate::tui::input::Mouse;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
 use crate::tui::overview::service_graph;
-use crate::tui::screen_context::OpenScreen;
 use crate::tui::screen_context::front::Front;
 use crate::tui::views::timeline;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
-
-/// Number of rows scrolled per wheel notch.
-const WHEEL_ROWS: isize = 3;
 
 /// Handles a mouse event. Returns whether the screen may need to be redrawn.
 pub(crate) fn handle_mouse(state: &mut State, does: Mouse, at: Position) -> bool {
@@ -30,8 +27,9 @@ pub(crate) fn handle_mouse(state: &mut State, does: Mouse, at: Position) -> bool
             }
             seek_to(state, at);
         }
-        Mouse::ScrollUp => handle_wheel(state, at, true),
-        Mouse::ScrollDown => handle_wheel(state, at, false),
+        Mouse::ScrollUp | Mouse::ScrollDown => {
+            wheel(state, pane_at(state, at), does == Mouse::ScrollUp)
+        }
     }
     true
 }
@@ -111,74 +109,6 @@ fn seek_to(state: &mut State, at: Position) {
     lab.seek(Seek::Time(instant));
     lab.event = lab.event.filter(|_| lab.details);
     lab.refresh();
-}
-
-fn handle_wheel(state: &mut State, at: Position, up: bool) {
-    let rows = if up { -WHEEL_ROWS } else { WHEEL_ROWS };
-    let turn = |scroll: usize| scroll.saturating_add_signed(rows);
-    let most = controllers::help_text::scroll_max(state);
-    match &mut state.over {
-        Some(Overlay::Help(scroll)) => *scroll = turn(*scroll).min(most),
-        Some(Overlay::Palette(palette)) => {
-            palette.selected = turn(palette.selected).min(palette.found.len().saturating_sub(1));
-        }
-        Some(Overlay::Board(_)) => {
-            controllers::open_full_screen_pages::move_selection(
-                state,
-                if up { Arrow::Up } else { Arrow::Down },
-            );
-        }
-        Some(Overlay::Prompt(_) | Overlay::Why | Overlay::Share(_) | Overlay::Glossary(_)) => {}
-        None if state.place == OpenScreen::Home => {
-            controllers::open_home_selection::move_selection(state, if up { -1 } else { 1 });
-        }
-        None => {
-            if state.with_screen(|screen, context| screen.scroll_by(rows, context)).is_some()
-                || controllers::drive_lesson::scroll(state, rows)
-                || select_row(state, up, WHEEL_ROWS as usize)
-            {
-                return;
-            }
-            let pane = pane_at(state, at);
-            if let (Some(lab), Some(pane)) = (state.shown_lab(), pane) {
-                if lab.focus != pane && lab.details {
-                    (lab.focus, lab.scroll) = (pane, 0);
-                }
-                lab.scroll_by(rows);
-            }
-        }
-    }
-}
-
-/// Scrolls the sequence diagram, or else the focused pane.
-pub(super) fn scroll_run(state: &mut State, rows: isize) {
-    if !select_row(state, rows < 0, rows.unsigned_abs())
-        && let Some(lab) = state.shown_lab()
-    {
-        lab.scroll_by(rows);
-    }
-}
-
-/// Moves the selection in the sequence diagram up or down by `by` rows. Moving past the last row
-/// resumes following the run. Returns whether the diagram is shown.
-fn select_row(state: &mut State, up: bool, by: usize) -> bool {
-    let rows = state.drawn.hits.iter().filter_map(|hit| match hit.target {
-        Selection::Record(id) if hit.pane == Pane::Grid => Some(id),
-        _ => None,
-    });
-    let mut rows: Vec<EventId> = rows.collect();
-    // In the sequence diagram, an event and its explanation are two rows with the same event ID.
-    // Count them once, so that each key press selects a different event.
-    rows.dedup();
-    let Some(lab) = state.shown_lab().filter(|lab| lab.shows_rows()) else { return false };
-    let Some(last) = rows.last() else { return false };
-    let here = lab.event.and_then(|id| rows.iter().position(|row| *row == id));
-    lab.event = match (here, up) {
-        (None, true) => Some(*last),
-        (Some(here), true) => Some(rows[here.saturating_sub(by)]),
-        (here, false) => here.and_then(|here| rows.get(here + by)).copied(),
-    };
-    true
 }
 
 /// Moves the selection to the nearest selectable item on screen in `direction`. If there is none,

@@ -93,7 +93,7 @@ pub fn of(state: &State) -> Vec<Button> {
 /// Returns a button for each command of these offers.
 fn offered_buttons(context: &Context<'_>, offers: &[screen::Offer]) -> Vec<Button> {
     let mut buttons = Vec::new();
-    for offer in offers {
+    for offer in offers.iter().filter(|it| context.works(it)) {
         for command in offer.commands.iter().copied() {
             let class = match command {
                 // In a lesson, a digit is the number of a choice.

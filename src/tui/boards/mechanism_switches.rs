@@ -8,7 +8,7 @@ use crate::mechanisms;
 use crate::tui::screen_context::Context;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
 use crate::tui::widgets::paragraphs::{Prose, split_top};
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum width of the dialog that lists the mechanisms, in columns.
@@ -23,7 +23,7 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
     let height = (switches.len() as u16 + DETAIL_ROWS + 3).min(area.height);
     let inner = draw_centred_box(context.theme, area, WIDTH_MAX, height, " Mechanisms ", buf);
     let room = usize::from(inner.height.saturating_sub(DETAIL_ROWS + 1)).max(1).min(switches.len());
-    let window = Window::around(selected, switches.len(), room);
+    let window = Viewport::around(selected, switches.len(), room);
     for (row, place) in (0..).zip(window.range()) {
         let (switch, on) = &switches[place];
         let mark = if *on { "● on " } else { "○ off" };

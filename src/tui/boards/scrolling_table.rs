@@ -7,7 +7,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use crate::tui::widgets::drawing::put;
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -41,7 +41,7 @@ impl Grid {
         let gap = (spare / widths.len().max(1)).clamp(1, 5);
         let columns = self.visible_columns(&widths, gap, width - label);
         let room = usize::from(area.height.saturating_sub(2)).max(1);
-        let window = Window::around(self.selected_row.unwrap_or(0), self.rows.len(), room);
+        let window = Viewport::around(self.selected_row.unwrap_or(0), self.rows.len(), room);
         let rows = || (1..).zip(self.rows.iter().enumerate().skip(window.above).take(room));
         for (y, (row, (name, _))) in rows() {
             let style =
@@ -63,7 +63,6 @@ impl Grid {
             }
             x += widths[column] + gap;
         }
-
         let (left, right) = (columns.start, widths.len() - columns.end);
         let left = (left > 0).then(|| format!("◄ {left} more"));
         let right = (right > 0).then(|| format!("{right} more ►"));

@@ -93,6 +93,9 @@ impl Commands for Designer {
             ],
             Some(_) => vec![scroll, enter("change", "Returns to the form.")],
         };
+        if self.open().is_some_and(|it| it.classes.is_empty()) {
+            offers.retain(|it| it.commands != [Command::OPEN]);
+        }
         if let Some(it) = self.open().filter(|it| matches!(it.page, Page::Form | Page::Results)) {
             if context.size.0 < pages::WIDE {
                 let says = "Switches between the form and the attacks.";

@@ -64,6 +64,7 @@ pub(super) fn question<'a>(frame: &Frame<'a, '_>, it: &Challenge) -> Parts<'a> {
     let keys: [(&[Command], _); 2] =
         [(&CLASSES, "choose one or more"), (&[Action::Taxonomy.into()], "failure classes")];
     let footer = match it.page {
+        Page::Question if it.classes.is_empty() => frame.full_footer(frame.row(), &keys),
         Page::Question => frame.full_footer(frame.main_key("Check"), &keys),
         _ => frame.full_footer(frame.main_key("Design for these classes"), &keys[1..]),
     };

@@ -13,7 +13,7 @@ use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::styled_row::clip;
@@ -88,7 +88,8 @@ fn draw_entries(
 ) {
     let (count, height) = (entries.len() - 1, usize::from(area.height));
     let step = entry_step(area.height);
-    let first = 1 + Window::around(selected.saturating_sub(1), count, height.div_ceil(step)).above;
+    let first =
+        1 + Viewport::around(selected.saturating_sub(1), count, height.div_ceil(step)).above;
     for ((index, entry), row) in
         entries.iter().enumerate().skip(first).zip(area.rows().step_by(step))
     {

@@ -9,7 +9,7 @@ use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::styled_row::clip;
@@ -40,11 +40,11 @@ pub(super) fn draw_lines(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) {
-    let room = Window::within(0, lines.len(), area).shown;
+    let room = Viewport::within(0, lines.len(), area).shown;
     let (area, last) = split_top(area, room as u16);
     let own = lines.iter().filter(|(of, _)| *of == Some(selected)).count();
     let here = lines.iter().position(|(of, _)| *of == Some(selected)).unwrap_or(0);
-    let window = Window::at(here.saturating_sub(room.saturating_sub(own) / 2), lines.len(), room);
+    let window = Viewport::at(here.saturating_sub(room.saturating_sub(own) / 2), lines.len(), room);
     for (at, (index, spans)) in area.rows().zip(&lines[window.range()]) {
         canvas.line(at, spans);
         drawn.rows.extend(index.map(|index| (at, index)));
@@ -55,7 +55,7 @@ pub(super) fn draw_lines(
         indices.len()
     };
     let (above, below) = (entries(&lines[..window.above]), entries(&lines[window.range().end..]));
-    let hidden = Window { above, below, ..window }.hint();
+    let hidden = Viewport { above, below, ..window }.hint();
     canvas.line(last, &[(StyleRole::Muted, format!("  {hidden}"))]);
 }
 

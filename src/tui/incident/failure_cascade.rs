@@ -8,7 +8,7 @@ use super::user_faults::UserFault;
 use crate::lab::incidents::{Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::sim::collections::Sort;
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -129,7 +129,7 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usiz
     let mut entries: Vec<_> = steps.chain(faults).collect();
     entries.order_by_key(|(at, ..)| *at);
     let place = entries.iter().rposition(|(_, is_focus, _)| *is_focus).unwrap_or(0);
-    let first = Window::around(place, entries.len(), room).above;
+    let first = Viewport::around(place, entries.len(), room).above;
     let title = match entries.len().saturating_sub(room) {
         0 => "THE CASCADE".to_owned(),
         hidden => format!("THE CASCADE ({hidden} more {})", theme.up_down()),

@@ -10,7 +10,7 @@ use crate::tui::widgets::scroll;
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 use crate::tui::lab::Lab;
-use crate::tui::lab::incident_player::{Page, Player, SeekTarget};
+use crate::tui::lab::incident_player::{IncidentPlayer, Page, SeekTarget};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::theme::Theme;
 
@@ -45,7 +45,7 @@ pub(in crate::tui) fn handle_action(
     let view = View::of(player, lab);
     let (steps, selected) = (view.visible_events(), view.selected());
     let rows = text_pages::rows(&view, theme, size.0.saturating_sub(2)).len();
-    let (first, hidden) = (player.scroll, rows.saturating_sub(size.1.saturating_sub(4).into()));
+    let (first, hidden) = (player.scroll, rows.saturating_sub(size.1.saturating_sub(3).into()));
     let scrolled =
         |way, by: isize| scroll::by(first, if way == Arrow::Up { -by } else { by }, hidden);
     let is_led = lab.leading_lesson().is_some();
@@ -121,7 +121,7 @@ fn toggle_page(lab: &mut Lab, page: Page) {
 }
 
 fn select(
-    player: &mut Player,
+    player: &mut IncidentPlayer,
     steps: &[(usize, usize)],
     selected: Option<usize>,
     direction: Arrow,
@@ -135,7 +135,11 @@ fn select(
 
 /// Handles an action in the menu of alternative scenarios (what-ifs). Returns whether the action
 /// was handled.
-fn handle_menu_action(player: &mut Player, action: Action, message: &mut Option<String>) -> bool {
+fn handle_menu_action(
+    player: &mut IncidentPlayer,
+    action: Action,
+    message: &mut Option<String>,
+) -> bool {
     let (cursor, ticked) = &mut player.menu;
     let count = player.incident.what_ifs.len();
     match action {

@@ -2,7 +2,7 @@
 //! chain of events from fault to failure (the cascade) and a chart of successful requests. The
 //! incident file defines how each is derived from the run.
 //!
-//! The replay, talks and lessons share this view. `Player` holds what the user has selected and
+//! The replay, talks and lessons share this view. `IncidentPlayer` holds what the user has selected and
 //! does the background work; `input` handles keys; the other files draw.
 
 mod banner;
@@ -21,6 +21,6 @@ pub(super) use chart::draw_history;
 pub(super) use classes::draw_cascade;
 pub(super) use input::{BEHIND, Handled, go_to, handle_action};
 pub(super) use map::Map;
-pub(super) use screen_layout::{ROWS_MIN, draw, headline, is_shown};
+pub(super) use screen_layout::{ROWS_MIN, draw, headline, is_shown, progress};
 #[cfg(feature = "terminal")]
 pub(crate) use screen_layout::{draw_still, draw_system_diagram};

@@ -16,7 +16,7 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::spans::draw_rows;
 
 use crate::tui::lab::Lab;
-use crate::tui::lab::incident_player::{Page, Player};
+use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::overview::Controls;
 use crate::tui::overview::talk_slides::Page as TalkPage;
 use crate::tui::overview::talk_slides::caption::ROWS_MAX as CARD_ROWS;
@@ -36,7 +36,7 @@ const VOTE_PROMPT_ROWS: usize = 3;
 /// The data needed to draw one frame of the incident view.
 pub(super) struct View<'a> {
     pub incident: &'static Incident,
-    pub player: &'a Player,
+    pub player: &'a IncidentPlayer,
     pub lab: &'a Lab,
     /// The measurements of the run on screen, up to the playback position.
     pub measurements: IncidentRun,
@@ -51,7 +51,7 @@ pub(super) struct View<'a> {
 }
 
 impl<'a> View<'a> {
-    pub fn of(player: &'a Player, lab: &'a Lab) -> View<'a> {
+    pub fn of(player: &'a IncidentPlayer, lab: &'a Lab) -> View<'a> {
         let (incident, session) = (player.incident, lab.session());
         let known = player.known(session);
         let now = lab.shown_sample().min(known.current_sample());
@@ -129,7 +129,7 @@ pub(super) const fn tone_style(tone: Tone) -> StyleRole {
 /// side by side.
 pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
     let compares = lab.guide.as_ref().is_some_and(|lesson| lesson.beside().is_some());
-    let fits = |player: &Player| player.incident.can_measure(lab.session().scenario());
+    let fits = |player: &IncidentPlayer| player.incident.can_measure(lab.session().scenario());
     !compares && lab.incident.shown().is_some_and(fits)
 }
 
@@ -351,4 +351,10 @@ impl<'a> RowBudget<'a> {
         self.left -= rows.len() + self.gap;
         [vec![Row::new(self.theme); self.gap], rows].concat()
     }
+}
+
+/// Returns whether the story has told a step yet, and whether it is over.
+pub(in crate::tui) fn progress(player: &IncidentPlayer, lab: &Lab) -> (bool, bool) {
+    let view = View::of(player, lab);
+    (view.selected().is_some(), view.measurements.is_over())
 }

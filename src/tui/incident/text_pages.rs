@@ -8,7 +8,7 @@ use super::failure_cascade::{details, role_style};
 use super::screen_layout::{View, section_heading};
 use crate::lab::incidents::{Class, Step};
 
-use crate::tui::lab::incident_player::{Page, Player};
+use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -147,7 +147,7 @@ fn add_explanation(view: &View<'_>, index: usize, sheet: &mut PageBuilder<'_>) {
 
 /// Names the alternative scenarios (what-ifs) in whose reruns the incident's event at index `step`
 /// never happens.
-fn prevented_by(player: &Player, step: usize) -> String {
+fn prevented_by(player: &IncidentPlayer, step: usize) -> String {
     let all = 0..player.incident.what_ifs.len();
     let days: Option<Vec<_>> =
         all.clone().map(|index| player.completed_reruns.get(&vec![index])).collect();
@@ -162,7 +162,7 @@ fn prevented_by(player: &Player, step: usize) -> String {
 
 /// Returns the scroll offset that keeps the highlighted entry of the menu of alternative scenarios
 /// (what-ifs) in view.
-pub(super) fn menu_scroll(player: &Player, area: Rect) -> usize {
+pub(super) fn menu_scroll(player: &IncidentPlayer, area: Rect) -> usize {
     let room = usize::from(area.width.min(COLUMNS_MAX)).saturating_sub(MENU_INDENT);
     let entries = player.incident.what_ifs[..=player.menu.0].iter();
     let rows: usize = entries.map(|it| 1 + wrapped(&it.description(), room).len()).sum();

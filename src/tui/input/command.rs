@@ -131,6 +131,8 @@ pub(crate) const CLASSES: [Command; 9] = {
 };
 pub(crate) const LEVELS: [Command; 3] = [Command::Level(1), Command::Level(2), Command::Level(3)];
 pub(crate) const UP_DOWN: [Command; 2] = [Command::UP, Command::DOWN];
+pub(crate) const MILESTONES: [Command; 2] =
+    [Command::Action(Action::PreviousMilestone), Command::Action(Action::NextMilestone)];
 pub(crate) const PAGES: [Command; 2] = [Command::PAGE_UP, Command::PAGE_DOWN];
 pub(crate) const LEFT_RIGHT: [Command; 2] = [Command::LEFT, Command::RIGHT];
 pub(crate) const ARROWS: [Command; 4] = [Command::UP, Command::DOWN, Command::LEFT, Command::RIGHT];

@@ -14,7 +14,7 @@ use crate::tui::input::action::Action;
 use crate::tui::overview;
 use crate::tui::overview::lesson_figure::{Figure, Panel};
 use crate::tui::overview::side_by_side::Lane;
-use crate::tui::widgets::key_row::Button;
+use crate::tui::widgets::key_row::KeySpot;
 
 use crate::tui::overview::talk_slides::caption::Card;
 use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
@@ -113,7 +113,7 @@ pub(crate) fn draw(
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
-) -> Vec<Button> {
+) -> Vec<KeySpot> {
     match (&lab.other, lab.current_observer()) {
         (Some(other), _) => {
             let caption = lab

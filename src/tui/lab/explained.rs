@@ -33,7 +33,7 @@ pub(crate) struct Explained {
 /// The state of the explanation screen, apart from the released `Lab::chains`.
 #[derive(Debug, Default)]
 pub(crate) struct Explanations {
-    pub cursor: Cursor,
+    pub cursor: WhyCursor,
     /// The short explanation of each of `chains`.
     pub briefs: Vec<Explained>,
     /// Whether the run was playing when the explanation was opened.
@@ -47,11 +47,13 @@ pub(crate) struct Explanations {
 
 /// The user's place on the explanation screen.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Cursor {
+pub(crate) struct WhyCursor {
     /// `None` selects the deciding sentence.
     pub sentence: Option<usize>,
-    /// The first visible row of the counts and times, if they are shown.
-    pub details: Option<usize>,
+    /// Whether the counts and times are shown instead.
+    pub shows_details: bool,
+    /// The rows by which those or the diagram are scrolled.
+    pub scroll: isize,
 }
 
 /// Adds an exhibit's records. Returns the one to point at, or `None` if no message shows what the
@@ -134,7 +136,7 @@ impl Explained {
         Explained { finding, brief, diagrams }
     }
 
-    pub fn selected(&self, cursor: Cursor) -> usize {
+    pub fn selected(&self, cursor: WhyCursor) -> usize {
         let lines = &self.brief.lines;
         let chosen = cursor.sentence.or(lines.iter().position(|line| line.is_deciding));
         chosen.unwrap_or(usize::MAX).min(lines.len() - 1)

@@ -25,7 +25,7 @@ impl Lab {
         }
     }
 
-    fn is_down(&self, node: Address) -> bool {
+    pub(crate) fn is_down(&self, node: Address) -> bool {
         self.scene.nodes.get(node.index()).is_some_and(|it| it.life == ProcessState::Down)
     }
 
@@ -136,7 +136,7 @@ impl Lab {
             }
         }
         if let Some(reason) = self.session.refusal(&fault) {
-            return Some(reason);
+            return self.restart_crashed(&fault).or(Some(reason));
         }
         let whole_cluster = match fault {
             FaultSpec::Correlated { domain, .. } if scenario.is_one(domain) => Some(match domain {

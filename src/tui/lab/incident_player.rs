@@ -43,7 +43,7 @@ pub(crate) enum SeekTarget {
 
 /// The state of the incident view.
 #[derive(Debug)]
-pub(crate) struct Player {
+pub(crate) struct IncidentPlayer {
     pub incident: &'static Incident,
     pub page: Page,
     pub scroll: usize,
@@ -81,33 +81,33 @@ pub(crate) struct Player {
 
 /// Whether a run is shown as the incident that it models.
 #[derive(Debug, Default)]
-pub(crate) enum IncidentView {
+pub(crate) enum IncidentMode {
     #[default]
     None,
-    Shown(Box<Player>),
+    Shown(Box<IncidentPlayer>),
     /// The user has left it for the lab, and Esc returns to it.
-    Parked(Box<Player>),
+    Parked(Box<IncidentPlayer>),
 }
 
-impl IncidentView {
-    pub fn shown(&self) -> Option<&Player> {
-        if let IncidentView::Shown(player) = self { Some(player) } else { None }
+impl IncidentMode {
+    pub fn shown(&self) -> Option<&IncidentPlayer> {
+        if let IncidentMode::Shown(player) = self { Some(player) } else { None }
     }
 
-    pub fn shown_mut(&mut self) -> Option<&mut Player> {
-        if let IncidentView::Shown(player) = self { Some(player) } else { None }
+    pub fn shown_mut(&mut self) -> Option<&mut IncidentPlayer> {
+        if let IncidentMode::Shown(player) = self { Some(player) } else { None }
     }
 
     pub const fn is_parked(&self) -> bool {
-        matches!(self, IncidentView::Parked(_))
+        matches!(self, IncidentMode::Parked(_))
     }
 
     /// Goes from the incident to the lab, or back.
     pub fn swap(&mut self) {
         *self = match std::mem::take(self) {
-            IncidentView::None => IncidentView::None,
-            IncidentView::Shown(player) => IncidentView::Parked(player),
-            IncidentView::Parked(player) => IncidentView::Shown(player),
+            IncidentMode::None => IncidentMode::None,
+            IncidentMode::Shown(player) => IncidentMode::Parked(player),
+            IncidentMode::Parked(player) => IncidentMode::Shown(player),
         };
     }
 }
@@ -116,11 +116,11 @@ const fn sample_at(at: Instant) -> usize {
     (at.0 / PERIOD.0) as usize
 }
 
-impl Player {
-    pub fn new(incident: &'static Incident, session: &Session) -> Player {
+impl IncidentPlayer {
+    pub fn new(incident: &'static Incident, session: &Session) -> IncidentPlayer {
         let scenario = session.scenario();
         let suggested = incident.what_ifs.iter().position(|what_if| what_if.suggested);
-        let mut player = Player {
+        let mut player = IncidentPlayer {
             incident,
             page: Page::default(),
             scroll: 0,
@@ -290,7 +290,7 @@ impl Lab {
     }
 
     pub(super) fn has_incident_work(&self) -> bool {
-        let has_work = |player: &Player| {
+        let has_work = |player: &IncidentPlayer| {
             player.pending_seek.is_some()
                 || player.trip_us.is_some()
                 || player.next_needed_rerun().is_some()

@@ -5,9 +5,9 @@
 //! public API and cannot be made private, so Clippy's `disallowed_fields` lint enforces this rule.
 
 use super::Lab;
-use crate::faults::Target;
+use crate::faults::{FaultSpec, Target};
 use crate::lab::{Fault, FaultStatus, Kind, RunCommand, Seek, Session};
-use crate::sim::{Address, EventId, FaultId, Instant};
+use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, Span};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
 
@@ -114,6 +114,42 @@ impl Lab {
         let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
         let ids: Vec<FaultId> = active.map(|(fault, _)| fault.id).collect();
         self.heal_faults(&ids).or_else(|| Some("all faults are healed".to_owned()))
+    }
+
+    /// Carries out the second half of a crash-recovery fault whose node has crashed already, and says
+    /// so. Returns `None` for any other fault, or if that would restart other nodes too.
+    pub(super) fn restart_crashed(&mut self, fault: &FaultSpec) -> Option<String> {
+        let FaultSpec::CrashRecovery { node: Target::Node(node), disk, .. } = *fault else {
+            return None;
+        };
+        let crashes = |lab: &Lab| -> Vec<FaultId> {
+            let active = lab.faults.iter().filter(|(it, status)| {
+                *status != FaultStatus::Healed
+                    && matches!(
+                        it.spec.inner(),
+                        FaultSpec::CrashStop { .. } | FaultSpec::CrashRecovery { .. }
+                    )
+            });
+            active
+                .map(|(it, _)| it.id)
+                .filter(|it| lab.session.targets_of(*it) == Some(&[node]))
+                .collect()
+        };
+        // That crash has already decided the fate of the unsynced writes.
+        if self.guide.is_some() || disk == CrashDurability::UnsyncedLost || crashes(self).is_empty()
+        {
+            return None;
+        }
+        let (actions, is_wiped) = (self.manual.history.len(), disk == CrashDurability::Wiped);
+        if is_wiped {
+            let fault =
+                FaultSpec::CrashRecovery { node: Target::Node(node), disk, down: Span::ZERO };
+            self.apply(RunCommand::Inject { fault, heal_after: None });
+            self.refresh();
+        }
+        self.heal_faults(&crashes(self));
+        self.manual.history.truncate(actions + 1);
+        Some(format!("{node} restarts with {} disk.", if is_wiped { "an empty" } else { "its" }))
     }
 
     fn heal_faults(&mut self, ids: &[FaultId]) -> Option<String> {

@@ -3,22 +3,23 @@
 use super::{Lab, STEPS_PER_SLICE};
 use crate::lab::text::message_label;
 use crate::lab::{RunCommand, Seek};
-use crate::sim::EventId;
 use crate::sim::kernel::director::{Clock, Director, Waiting};
 use crate::sim::script::directive::Cue;
 use crate::sim::script::{Pattern, Sentence};
+use crate::sim::{Address, EventId};
+use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::styled_row::capitalised;
 
 /// The wall-clock time in which playback delivers the messages that are in flight together.
 const ROUND_US: u64 = 500_000;
 
 #[derive(Debug, Default)]
-pub(in crate::tui) struct Manual {
+pub(in crate::tui) struct ManualState {
     /// An index into `Session::waiting`. Without one, the next message to arrive is selected.
     pub selected: Option<usize>,
     pub shows_stage: bool,
-    /// How far the user has scrolled the diagram up.
-    pub pages_back: usize,
+    /// The rows by which the user has scrolled the diagram.
+    pub scroll: isize,
     /// Whether the latest action was to deliver one message of a script's line.
     pub is_single_step: bool,
     pub(super) history: Vec<Before>,
@@ -78,6 +79,14 @@ impl Lab {
         self.refresh();
     }
 
+    /// Returns the selected node or client.
+    pub(in crate::tui) fn selected_member(&self) -> Address {
+        match self.aim {
+            Selection::Member(who) => who,
+            _ => self.aimed().unwrap_or(Address::Node(1)),
+        }
+    }
+
     /// Returns the selected message with its index, and the pattern that names it.
     pub(in crate::tui) fn selected_message(&self) -> Option<(usize, Waiting, Pattern)> {
         let (all, next) = (self.session.waiting(), self.session.director()?.next_arrival());
@@ -108,7 +117,10 @@ impl Lab {
         }
         self.apply(RunCommand::say(&sentence));
         self.running = matches!(sentence, Sentence::Wait(_) | Sentence::Resume);
-        (self.details, self.other, self.event, self.jump) = (false, None, None, None);
+        (self.event, self.jump) = (None, None);
+        if sentence != Sentence::Resume {
+            (self.details, self.other) = (false, None);
+        }
         self.finish_step();
         Ok(())
     }
@@ -135,7 +147,7 @@ impl Lab {
     pub(super) fn mark_action(&mut self) {
         let (moves, next_record) = (self.session.position().moves, self.session.next_record());
         self.manual.history.push(Before { moves, selected: self.manual.selected, next_record });
-        (self.manual.pages_back, self.manual.is_single_step) = (0, false);
+        (self.manual.scroll, self.manual.is_single_step) = (0, false);
     }
 
     /// Returns the first record of the user's latest action, or else of the script's current line.
@@ -154,7 +166,7 @@ impl Lab {
             it.begun.iter().any(|(cue, _)| !matches!(cue.sentence, Sentence::Start { .. }))
         });
         let before = self.manual.history.pop().map(|it| (it.moves, it.selected));
-        (self.manual.pages_back, self.manual.is_single_step) = (0, false);
+        (self.manual.scroll, self.manual.is_single_step) = (0, false);
         let before = before.or(has_begun.then(|| (here.moves - 1, None)));
         self.manual.selected = before.and_then(|(_, selected)| selected);
         before.is_some_and(|(moves, _)| self.seek(Seek::Moves(moves)))
@@ -191,10 +203,30 @@ impl Lab {
                 self.step_message();
             }
         }
-        if self.is_quiet() || self.is_over() {
+        // A comparison has no keys for single messages, so it plays on.
+        if self.is_quiet() && self.other.is_some() {
+            self.play_on();
+        } else if self.is_quiet() || self.is_over() {
             (self.running, self.manual.played_us) = (false, 0);
         }
         self.refresh();
+    }
+
+    /// Begins the next line of the script, or else starts the clock.
+    pub(super) fn play_on(&mut self) {
+        self.running = self.step_message() || self.resume().is_ok();
+    }
+
+    /// Leaves manual mode. If the user has only stopped the clock, the run is as it was before.
+    pub(in crate::tui) fn leave_manual(&mut self) {
+        let stop = RunCommand::say(&Sentence::Stop);
+        if self.session.commands().last().is_some_and(|it| it.1 == stop) {
+            while self.is_stopped() && self.undo() {}
+            self.begin_action();
+        }
+        if self.is_stopped() {
+            _ = self.resume();
+        }
     }
 
     /// Lets the timers run again.

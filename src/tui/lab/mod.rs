@@ -53,7 +53,7 @@ use crate::sim::script::directive::Cue;
 use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Span, WorldSnapshot};
 use crate::talks::format::Homework;
 use crate::tui::lab::explained::Explanations;
-use crate::tui::lab::incident_player::{IncidentView, Player};
+use crate::tui::lab::incident_player::{IncidentMode, IncidentPlayer};
 use crate::tui::lab::lesson_controller::LessonController;
 use explained::Explained;
 
@@ -137,7 +137,7 @@ pub struct Lab {
     /// The times between which a talk plays this run, if a talk opened it.
     pub cue: Option<PlaybackBounds>,
     /// The state of the incident view, if the run models a real-world incident.
-    pub(super) incident: IncidentView,
+    pub(super) incident: IncidentMode,
     /// The first trace record that has not been written to the program's log yet.
     first_unlogged: EventId,
     pub(super) why: Explanations,
@@ -151,7 +151,7 @@ pub struct Lab {
     pub(super) earlier_classes: BTreeSet<char>,
     /// Whether the inspector was opened from the overview, to which Esc then returns.
     pub(super) is_inspecting: bool,
-    pub(super) manual: manual::Manual,
+    pub(super) manual: manual::ManualState,
     /// The exercise that the user is working on.
     pub(super) homework: Option<Homework>,
 }
@@ -224,10 +224,10 @@ impl Lab {
             asked: Vec::new(),
             guide: None,
             cue: None,
-            incident: IncidentView::None,
+            incident: IncidentMode::None,
             earlier_classes: BTreeSet::new(),
             is_inspecting: false,
-            manual: manual::Manual::default(),
+            manual: manual::ManualState::default(),
             homework: None,
         };
         if let Some(incident) = incidents::of(lab.session.scenario()) {
@@ -244,7 +244,7 @@ impl Lab {
 
     /// Shows the run in the incident view.
     pub(super) fn show_as_incident(&mut self, incident: &'static Incident) {
-        self.incident = IncidentView::Shown(Box::new(Player::new(incident, &self.session)));
+        self.incident = IncidentMode::Shown(Box::new(IncidentPlayer::new(incident, &self.session)));
     }
 
     /// Refreshes the cached data used for drawing. Call this after each change.
@@ -284,6 +284,9 @@ impl Lab {
         self.running = !self.running;
         if self.running {
             (self.event, self.scroll) = (None, 0);
+            if self.is_stopped() && self.is_quiet() {
+                self.play_on();
+            }
         }
     }
 

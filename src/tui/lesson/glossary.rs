@@ -10,7 +10,7 @@ use crate::sim::collections::Sort;
 use crate::tui::input::{Code, Key, type_into};
 use crate::tui::widgets::drawing::draw_centred_box;
 use crate::tui::widgets::paragraphs::{Prose, split_bottom, split_top};
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -99,7 +99,7 @@ impl GlossaryOverlay {
             shown += 1;
         }
         prose.draw(list, buf);
-        let more = Window::at(self.scroll, terms.len(), shown).hint();
+        let more = Viewport::at(self.scroll, terms.len(), shown).hint();
         Row::new(theme).say(StyleRole::Muted, more).draw(last, buf);
     }
 }

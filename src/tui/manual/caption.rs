@@ -25,7 +25,7 @@ fn written(lab: &Lab, director: &Director) -> Option<String> {
 /// Returns the node that the latest action concerns.
 pub(super) fn subject(lab: &Lab) -> Address {
     let step = results::main_step(lab.session(), lab.action_start());
-    step.and_then(|it| it.who).filter(|it| it.is_node()).unwrap_or(super::member(lab))
+    step.and_then(|it| it.who).filter(|it| it.is_node()).unwrap_or(lab.selected_member())
 }
 
 pub(in crate::tui) fn caption(lab: &Lab) -> String {

@@ -44,8 +44,12 @@ impl Messages {
         });
         let own = (!lab.follows_script() && lab.scene.clients > 0).then_some(Address::Client(1));
         let nodes = lab.scene.nodes.iter().map(|it| it.address);
-        let all =
-            [super::member(lab)].into_iter().chain(involved).chain(nodes).chain(clients).chain(own);
+        let all = [lab.selected_member()]
+            .into_iter()
+            .chain(involved)
+            .chain(nodes)
+            .chain(clients)
+            .chain(own);
         let mut seen = std::collections::BTreeSet::new();
         let wanted = all.filter(|it| seen.insert(*it)).collect();
         Messages { exchanges, past, wanted }
@@ -81,7 +85,14 @@ impl Messages {
         (emphasis, if begins { Spacing::Apart } else { Spacing::Usual })
     }
 
-    pub fn draw(&self, lab: &Lab, area: Rect, canvas: &mut Canvas<'_>, drawn: &mut Drawn) {
+    pub fn draw(
+        &self,
+        lab: &Lab,
+        scroll_keys: [String; 2],
+        area: Rect,
+        canvas: &mut Canvas<'_>,
+        drawn: &mut Drawn,
+    ) {
         let (session, selected) = (lab.session(), super::selected(lab).map(|it| self.past + it));
         let lifeline = |who: Address| {
             let mut it =
@@ -94,7 +105,7 @@ impl Messages {
             }
             let is_in_control = !lab.follows_script() || matches!(lab.aim, Selection::Member(_));
             Lifeline {
-                ink: if is_in_control && who == super::member(lab) {
+                ink: if is_in_control && who == lab.selected_member() {
                     StyleRole::Selection
                 } else {
                     it.ink
@@ -102,19 +113,19 @@ impl Messages {
                 ..it
             }
         };
-        let (members, since) =
-            (Chart::members(self.wanted.iter().copied(), area.width), lab.action_start());
-        let chart = Chart::new(members, &self.exchanges, lifeline, |it| {
+        let (members, since) = (
+            Chart::members(self.wanted.iter().copied(), area.width, canvas.theme),
+            lab.action_start(),
+        );
+        let mut chart = Chart::new(members, &self.exchanges, lifeline, |it| {
             self.look(lab, it, (selected, since))
         });
         let now = session.next_record();
         let first = self.exchanges.iter().map(Exchange::first).min().unwrap_or(now);
-        let scrolled = (lab.manual.pages_back > 0).then(|| {
-            let page = usize::from(area.height / 2).max(1);
-            chart.sources.len().saturating_sub((lab.manual.pages_back + 1) * page)
-        });
+        chart.sequence.scroll_keys = scroll_keys;
         let options = Options {
-            focus: scrolled.or_else(|| chart.row_of(selected?)),
+            focus: selected.and_then(|it| chart.row_of(it)),
+            scroll: lab.manual.scroll,
             rows_expected: ROWS_EXPECTED,
             margins: [0, NOTES_WIDTH],
             ..Options::default()

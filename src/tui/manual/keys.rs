@@ -1,12 +1,10 @@
 //! The footer of manual mode.
 
 use ratatui::layout::Rect;
-use unicode_width::UnicodeWidthStr;
 
 use crate::lab::text::message_fields;
 use crate::lab::text::values::ValueNames;
 use crate::tui::lab::Lab;
-use crate::tui::screen_context::screen::Commands;
 use crate::tui::screen_context::{Context, manual_offers};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;

@@ -21,25 +21,16 @@ use crate::lab::text::narration::as_sentence;
 use crate::lab::text::statements;
 use crate::lab::text::values::ValueNames;
 use crate::oracles::display_names;
-use crate::sim::Address;
 use crate::sim::kernel::director::Clock;
 use crate::tui::lab::Lab;
 use crate::tui::overview::cluster::manual::{Choice, Cluster};
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::screen_context::{Context, with_run_view};
+use crate::tui::screen_context::{Context, manual_offers, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit, Selection};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
-
-/// Returns the selected node or client.
-pub(super) fn member(lab: &Lab) -> Address {
-    match lab.aim {
-        Selection::Member(who) => who,
-        _ => lab.aimed().unwrap_or(Address::Node(1)),
-    }
-}
 
 /// Returns the index in `Session::waiting` of the message that the keys act on.
 fn selected(lab: &Lab) -> Option<usize> {
@@ -83,6 +74,7 @@ fn draw_stage(lab: &Lab, cluster: &Cluster<'_>, area: Rect, buf: &mut Buffer, dr
 }
 
 fn draw_body(
+    context: &Context<'_>,
     lab: &Lab,
     cluster: &Cluster<'_>,
     area: Rect,
@@ -96,7 +88,8 @@ fn draw_body(
     if lab.manual.shows_stage {
         draw_stage(lab, cluster, body.picture, canvas.buf, drawn);
     } else {
-        chart.draw(lab, body.picture, canvas, drawn);
+        let keys = manual_offers::scroll_keys(context).map(|it| context.hints().name(it));
+        chart.draw(lab, keys, body.picture, canvas, drawn);
     }
     cluster.draw_state(state.as_ref(), body.state, canvas.buf, &mut drawn.hits);
     if let Some(state) = &state {
@@ -131,8 +124,15 @@ pub(super) fn draw(
         let body = body.inner(Margin::new(0, is_roomy.into()));
         draw_header(lab, header, &mut canvas);
         canvas.paragraph(top, style, &text);
-        let target = Some(member(lab)).filter(|it| it.is_node());
-        draw_body(lab, &Cluster { summary: &summary, options, target }, body, &mut canvas, drawn);
+        let target = Some(lab.selected_member()).filter(|it| it.is_node());
+        draw_body(
+            context,
+            lab,
+            &Cluster { summary: &summary, options, target },
+            body,
+            &mut canvas,
+            drawn,
+        );
         if let Some(finding) = violation {
             let names = display_names::for_property(finding.property);
             let verdict_text = format!("VIOLATED: {}", names.guarantee);

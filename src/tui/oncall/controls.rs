@@ -41,7 +41,7 @@ pub(super) fn probes(system: System) -> &'static [Key] {
     if system == System::Store { &PROBES } else { &PROBES[..4] }
 }
 
-pub(super) fn actions(seen: &Dashboard, selected: Node) -> [Key; 6] {
+pub(super) fn actions(seen: &Dashboard, selected: Node) -> Vec<Key> {
     let toggle = if seen.is_out_of_service(selected) {
         (Command::RemoveNode, "return to service", "put back")
     } else {
@@ -52,14 +52,17 @@ pub(super) fn actions(seen: &Dashboard, selected: Node) -> [Key; 6] {
     } else {
         "replace"
     };
-    [
+    let all = [
         (Command::RestartNode, "restart", "restart"),
         toggle,
         (Command::ReplaceNode, replace, "replace"),
         (Command::RollBack, "roll back", "roll back"),
         (Command::ShedLoad, "shed load", "shed load"),
         (Command::Escalate, "escalate", "escalate"),
-    ]
+    ];
+    all.into_iter()
+        .filter(|it| it.0 != Command::RollBack || seen.telemetry.deploy.is_some())
+        .collect()
 }
 
 /// Returns the command that names `class` as the diagnosis.

@@ -40,7 +40,6 @@ pub(crate) fn draw(
 ) {
     let offered = action::menu_variants(digit, context.lab.map(|lab| lab.session().scenario()));
     let offered: Vec<Item> = offered.collect();
-
     let Some(&(class, chosen)) = offered.get(selected).or(offered.first()) else { return };
     let width = usize::from(area.width.min(WIDTH_MAX).saturating_sub(4));
     let item = offered.iter().map(|(_, it)| it.title().width()).max().unwrap_or(0) + ITEM_MARGIN;
@@ -68,7 +67,6 @@ pub(crate) fn draw(
         canvas.put_first_fit(inner, &notices(context, class), StyleRole::Text);
         y += 1 + gap;
     }
-
     for group in groups {
         if has_headings {
             canvas.put(inner.x, y, group[0].0.title(), StyleRole::Active);

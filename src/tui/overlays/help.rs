@@ -4,14 +4,14 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
 
-use super::screen_keys::{self, Item, Section};
+use super::screen_keys::{self, HelpItem, HelpSection};
 use crate::tui::input::action::Group;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, run_offers};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::draw_centred_box;
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::styled_row::{Row, padded};
@@ -86,30 +86,30 @@ fn heading(title: &str) -> Spans {
 
 /// Lays out sections, with a blank row between them if they then still fit on the `page`.
 fn with_headings(
-    sections: &[Section],
+    sections: &[HelpSection],
     page: usize,
-    lay_out: impl Fn(&[Item]) -> Vec<Spans>,
+    lay_out: impl Fn(&[HelpItem]) -> Vec<Spans>,
 ) -> Vec<Spans> {
-    let part = |it: &Section| [vec![heading(it.title)], lay_out(&it.items)].concat();
+    let part = |it: &HelpSection| [vec![heading(it.title)], lay_out(&it.items)].concat();
     let parts: Vec<Vec<Spans>> = sections.iter().map(part).collect();
     let spaced = parts.join(&Spans::new());
     if spaced.len() <= page { spaced } else { parts.concat() }
 }
 
-fn descriptions(items: &[Item], width: usize) -> Vec<Spans> {
+fn descriptions(items: &[HelpItem], width: usize) -> Vec<Spans> {
     items.iter().flat_map(|it| labelled(&it.keys, &it.says, StyleRole::Text, width)).collect()
 }
 
 /// Lists keys with their labels, in as many columns as fit.
-fn grid(items: &[Item], width: usize) -> Vec<Spans> {
+fn grid(items: &[HelpItem], width: usize) -> Vec<Spans> {
     let keys_width = items.iter().map(|it| it.keys.width()).max().unwrap_or(0).max(5);
     let widest = items.iter().map(|it| it.label.width() + keys_width + 3).max().unwrap_or(0);
     let columns = (width / widest.max(COLUMN_MIN)).clamp(1, 3);
-    let cell = |it: &Item| {
+    let cell = |it: &HelpItem| {
         let label = padded(&it.label, (width / columns).saturating_sub(keys_width + 3));
         [
             (StyleRole::Title, format!("  {} ", padded(&it.keys, keys_width))),
-            (StyleRole::Text, label),
+            (if it.is_idle { StyleRole::Muted } else { StyleRole::Text }, label),
         ]
     };
     items.chunks(columns).map(|row| row.iter().flat_map(cell).collect()).collect()
@@ -165,10 +165,16 @@ pub(crate) fn draw(context: &Context<'_>, scroll: usize, area: Rect, buf: &mut B
     let height = if height + 8 > area.height { area.height } else { height };
     let inner =
         draw_centred_box(theme, area, WIDTH_MAX, height, " Help and keys (Esc closes) ", buf);
-    let window = Window::at(scroll, rows.len(), inner.height.into());
+    let border = Rect { y: inner.bottom(), height: 1, ..inner }.inner(Margin::new(1, 0));
+    if scroll == 0 && screen_keys::of(context).iter().flat_map(|it| &it.items).any(|it| it.is_idle)
+    {
+        Row::new(theme)
+            .say(StyleRole::Muted, " A key in ( ) has nothing to act on now ")
+            .draw(border, buf);
+    }
+    let window = Viewport::at(scroll, rows.len(), inner.height.into());
     let hidden = window.hint();
     if !hidden.is_empty() {
-        let border = Rect { y: inner.bottom(), height: 1, ..inner }.inner(Margin::new(1, 0));
         Row::new(theme).say(StyleRole::Accent, format!(" {hidden} ")).draw_right(border, 0, buf);
     }
     let area = Rect { x: inner.x + 1, width: inner.width.saturating_sub(1), ..inner };

@@ -22,7 +22,7 @@ use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
 use crate::tui::widgets::paragraphs::{Prose, split_top};
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, THEMES};
 
@@ -87,33 +87,33 @@ impl Palette {
     }
 
     /// Handles a key press in the palette, and returns what the application should do.
-    pub(crate) fn handle_key(&mut self, key: Key) -> Request {
+    pub(crate) fn handle_key(&mut self, key: Key) -> PaletteRequest {
         let last = self.found.len().saturating_sub(1);
         let control = key.held.control;
         match key.code {
-            Code::Esc => return Request::Close,
+            Code::Esc => return PaletteRequest::Close,
             Code::Char('p') if control => self.selected = self.selected.saturating_sub(1),
             Code::Char('n') if control => self.selected = (self.selected + 1).min(last),
             Code::Up => self.selected = self.selected.saturating_sub(1),
             Code::Down => self.selected = (self.selected + 1).min(last),
             Code::PageUp => self.selected = self.selected.saturating_sub(10),
             Code::PageDown => self.selected = (self.selected + 10).min(last),
-            Code::Enter => return Request::Choose(self.selected),
+            Code::Enter => return PaletteRequest::Choose(self.selected),
             _ => {
                 let full = self.input.value().chars().count() >= QUERY_MAX;
                 if full && matches!(key.code, Code::Char(_)) {
-                    return Request::Nothing;
+                    return PaletteRequest::Nothing;
                 }
                 type_into(&mut self.input, key);
-                return Request::Search(self.input.value().to_owned());
+                return PaletteRequest::Search(self.input.value().to_owned());
             }
         }
-        Request::Nothing
+        PaletteRequest::Nothing
     }
 }
 
 /// What the palette asks the application to do.
-pub(crate) enum Request {
+pub(crate) enum PaletteRequest {
     Nothing,
     Close,
     /// Perform the action of the search result with this index.
@@ -304,7 +304,7 @@ pub(crate) fn draw(
     };
     let about = item_details(context, selected, body.width);
     let room = body.height.saturating_sub(about.height().max(DESCRIPTION_ROWS) + 1).max(1);
-    let window = Window::around(palette.selected, palette.found.len(), room.into());
+    let window = Viewport::around(palette.selected, palette.found.len(), room.into());
     for (row, place) in body.rows().zip(window.range()) {
         draw_item(context, &palette.found[place], place == palette.selected, row, buf);
         drawn.rows.push((row, place));

@@ -1,54 +1,48 @@
 //! Lists the keys of the screen in front, for the help.
 
 use crate::tui::input::action::{Action, TALK_ACTIONS, TalkAction};
-use crate::tui::input::command::{ARROWS, CLASSES, Command};
+use crate::tui::input::command::{ARROWS, CLASSES, Command, Scope};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
 use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::{home, lesson};
 
-pub(super) struct Item {
+pub(super) struct HelpItem {
     pub keys: String,
     pub label: String,
     pub says: String,
+    pub is_idle: bool,
 }
 
-pub(super) struct Section {
+pub(super) struct HelpSection {
     pub title: &'static str,
-    pub items: Vec<Item>,
+    pub items: Vec<HelpItem>,
 }
 
 const OWN: &str = "Keys on this screen";
 
-fn item(context: &Context<'_>, offer: &Offer) -> Item {
+fn item(context: &Context<'_>, offer: &Offer) -> HelpItem {
+    let (hints, first) = (context.hints(), offer.commands[0]);
     let keys = match &offer.commands[..] {
         all if all == ARROWS && context.keymap.spells_arrows => "arrows".to_owned(),
-        commands => context.hints().hint(commands),
+        // Remotes differ in what they send.
+        _ if first.applies_in(Scope::Talk) => hints.names(first).collect::<Vec<_>>().join(" "),
+        commands => hints.hint(commands),
     };
-    let (label, says) = (offer.label.to_owned(), offer.says.to_owned());
-    if keys.is_empty() {
-        let says = format!("{}: {says}", offer.commands[0].definition().name);
-        return Item { keys: "(search)".to_owned(), label, says };
-    }
-    Item { keys, label, says }
-}
-
-/// Lists each key of a talk's commands, because remotes differ in what they send.
-fn talk_items(context: &Context<'_>) -> Vec<Item> {
-    let entries =
-        TALK_ACTIONS.iter().filter(|it| it.action != Action::Talk(TalkAction::Experiment));
-    let item = |entry: &crate::tui::input::action::Entry| {
-        let keys: Vec<String> = context.hints().names(entry.action.into()).collect();
-        let keys = if keys.is_empty() { "(no key)".to_owned() } else { keys.join(" ") };
-        Item { keys, label: entry.name.to_owned(), says: entry.says.to_owned() }
+    let (is_idle, says) = (!context.works(offer), offer.says.to_owned());
+    let (keys, says) = match keys.as_str() {
+        "" if first.applies_in(Scope::Talk) => ("(no key)".to_owned(), says),
+        "" => ("(search)".to_owned(), format!("{}: {says}", first.definition().name)),
+        _ if is_idle => (format!("({keys})"), says),
+        _ => (keys, says),
     };
-    entries.map(item).collect()
+    HelpItem { keys, label: offer.label.to_owned(), says, is_idle }
 }
 
 /// Lists the screen's own keys, and last those that every screen has.
-pub(super) fn of(context: &Context<'_>) -> Vec<Section> {
-    let section = |title, offers: &[Offer]| Section {
+pub(super) fn of(context: &Context<'_>) -> Vec<HelpSection> {
+    let section = |title, offers: &[Offer]| HelpSection {
         title,
         items: offers.iter().map(|it| item(context, it)).collect(),
     };
@@ -59,16 +53,21 @@ pub(super) fn of(context: &Context<'_>) -> Vec<Section> {
         | Front::Manual(_)
         | Front::Explanation(_)
         | Front::Incident(_) => vec![section(OWN, &context.own_offers())],
-        Front::Slide(..) => vec![Section { title: OWN, items: talk_items(context) }],
+        Front::Slide(..) => {
+            let all =
+                TALK_ACTIONS.iter().filter(|it| it.action != Action::Talk(TalkAction::Experiment));
+            vec![section(OWN, &all.map(|it| Offer::of(it.action, it.name)).collect::<Vec<_>>())]
+        }
         Front::Lab(_) => context.lab_offers().iter().map(|it| section(it.0, &it.1)).collect(),
         Front::Exercise(lab, lesson) => {
             let inject = Offer::new(&CLASSES, "inject", "Injects a fault of that failure class.");
             let mut own = section(OWN, lesson.locked().is_none().then_some(inject).as_slice());
             let (needed, optional) = lesson::screen::step_key_hints(context, lab, lesson);
-            let item = |(keys, label): (String, String)| Item {
+            let item = |(keys, label): (String, String)| HelpItem {
                 says: format!("{}.", capitalised(&label)),
                 keys,
                 label,
+                is_idle: false,
             };
             own.items.extend(needed.into_iter().chain(optional).map(item));
             vec![own]

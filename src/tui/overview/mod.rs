@@ -50,7 +50,7 @@ use crate::lab::{Fault, FaultStatus, Incident};
 use crate::sim::{Address, EventId};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::widgets::key_row;
-use crate::tui::widgets::key_row::Button;
+use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::Theme;
 
@@ -113,7 +113,7 @@ impl Controls<'_> {
     }
 
     /// Returns the buttons of a screen that has the key hints in its last row.
-    pub(crate) fn buttons(&self, theme: &Theme, screen: Rect) -> Vec<Button> {
+    pub(crate) fn buttons(&self, theme: &Theme, screen: Rect) -> Vec<KeySpot> {
         let at = split_bottom(screen, 1).1.inner(Margin::new(1, 0));
         self.key_row(theme, at.width).buttons(at).collect()
     }
@@ -153,7 +153,7 @@ pub(crate) fn draw_summary(
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
-) -> Vec<Button> {
+) -> Vec<KeySpot> {
     let (run, area) = (summary.moment, area.intersection(buf.area));
     buf.set_style(area, options.ink(StyleRole::Text));
     let (verdict, size) = (Headline::shown(summary), headline_size(area));
@@ -219,7 +219,7 @@ fn draw_footer(
     controls: &Controls<'_>,
     rows: &mut RowAllocator,
     buf: &mut Buffer,
-) -> Vec<Button> {
+) -> Vec<KeySpot> {
     let mut buttons = draw_keys(summary.moment.faults, options, controls, rows, buf);
     if let Some(said) = &controls.said {
         let area = rows.bottom(1 + u16::from(is_long(controls, options, rows.remaining.width)));
@@ -240,7 +240,7 @@ fn draw_footer(
             canvas.put(at.x, at.y, &format!(" {key} "), StyleRole::Selection) + 1
         };
         let area = Rect { width: canvas.put(x, at.y, &asks, StyleRole::Title) - at.x, ..at };
-        buttons.extend(key.split_whitespace().map(|key| Button { area, key: key.to_owned() }));
+        buttons.extend(key.split_whitespace().map(|key| KeySpot { area, key: key.to_owned() }));
     }
     buttons
 }
@@ -252,7 +252,7 @@ fn draw_keys(
     controls: &Controls<'_>,
     rows: &mut RowAllocator,
     buf: &mut Buffer,
-) -> Vec<Button> {
+) -> Vec<KeySpot> {
     let (keymap, area) = (controls.keymap, rows.remaining);
     let named = |actions: &[Action]| -> Vec<(String, String)> {
         let is_wanted = |key: &String| actions.iter().any(|action| keymap.key(*action) == *key);
@@ -285,7 +285,7 @@ fn draw_class_bar(
     controls: &Controls<'_>,
     rows: &mut RowAllocator,
     buf: &mut Buffer,
-) -> Vec<Button> {
+) -> Vec<KeySpot> {
     let has_room = rows.remaining.height >= CLASS_BAR_MIN_ROWS;
     if controls.card.is_some() || controls.keys.is_empty() || !has_room {
         return Vec::new();
@@ -535,6 +535,6 @@ fn draw_key_hints(
     options: &ViewOptions<'_>,
     area: Rect,
     buf: &mut Buffer,
-) -> Vec<Button> {
+) -> Vec<KeySpot> {
     key_row::draw(&[controls.key_row(options.theme, area.width)], area, buf)
 }

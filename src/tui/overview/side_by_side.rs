@@ -25,7 +25,7 @@ use crate::tui::widgets::assessment_text::fate;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::{format_over_bound, instant};
-use crate::tui::widgets::key_row::Button;
+use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{big_text, styled_row};
 
@@ -111,7 +111,7 @@ pub(crate) fn draw_with_buttons(
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
-) -> Vec<Button> {
+) -> Vec<KeySpot> {
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };

@@ -1,7 +1,7 @@
 //! The six commands that have the same key on every screen, and what each does on the one in front.
 
 use super::Context;
-use super::screen::{Commands, Offer};
+use super::screen::Offer;
 use crate::tui::input::command::Command;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{manual_offers, run_offers};

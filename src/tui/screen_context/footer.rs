@@ -2,13 +2,13 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use unicode_width::UnicodeWidthStr;
 
 use super::Context;
 use super::screen::Offer;
 use crate::tui::input::command::Command;
+use crate::tui::screen_context::common_keys::is_common;
 use crate::tui::views::view_inputs::Drawn;
-use crate::tui::widgets::key_row::{self, Button, GAP, KeyHint, columns};
+use crate::tui::widgets::key_row::{self, GAP, KeyHint, KeySpot, columns};
 use crate::tui::widgets::paragraphs::split_bottom;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
@@ -46,14 +46,21 @@ impl Context<'_> {
         rest
     }
 
-    pub fn add_buttons(&self, buttons: Vec<Button>, drawn: &mut Drawn) {
-        let row = |it: Button| Some((it.area, self.keymap.number_of(&it.key)?));
+    pub fn add_buttons(&self, buttons: Vec<KeySpot>, drawn: &mut Drawn) {
+        let row = |it: KeySpot| Some((it.area, self.keymap.number_of(&it.key)?));
         drawn.rows.extend(buttons.into_iter().filter_map(row));
     }
 
-    /// Names the keys of offers. Those without a key are left out.
+    pub fn works(&self, offer: &Offer) -> bool {
+        offer.commands.iter().any(|it| is_common(*it) || self.refusal(*it).is_none())
+    }
+
+    /// Names the keys of offers. Those that have no key, or do not work now, are left out.
     pub fn key_hints(&self, offers: &[Offer]) -> Vec<KeyHint> {
-        let hints = offers.iter().map(|it| (self.hints().hint(&it.commands), it.label.into()));
+        let hints = offers
+            .iter()
+            .filter(|it| self.works(it))
+            .map(|it| (self.hints().hint(&it.commands), it.label.into()));
         hints.filter(|(key, _)| !key.is_empty()).collect()
     }
 }

@@ -10,7 +10,7 @@ use crate::tui::input::command::{Command, PAGES};
 use crate::tui::input::keymap::Hints;
 use crate::tui::widgets::big_text::{self, Size};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::key_row::{Button, KeyHint};
+use crate::tui::widgets::key_row::{KeyHint, KeySpot};
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::styled_row::{Row, first_fit, padded};
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -37,7 +37,7 @@ pub(crate) struct Frame<'a, 'b> {
     pub area: Rect,
     pub buf: &'b mut Buffer,
     /// The keys that have been drawn.
-    pub buttons: Vec<Button>,
+    pub buttons: Vec<KeySpot>,
 }
 
 impl<'a, 'b> Frame<'a, 'b> {

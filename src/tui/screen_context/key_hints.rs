@@ -4,9 +4,9 @@ use crate::faults::Target;
 use crate::tui::screen_context::front::Front;
 use crate::tui::widgets::key_row::KeyHint;
 
+use super::Context;
 use super::footer::Footer;
 use super::screen::Offer;
-use super::{Context, run_offers};
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
@@ -30,7 +30,11 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
     let is_comparing = lab.other.is_some();
     let shows_levels = lab.picture == Picture::ServiceLevels;
     let keys: [(bool, Command, &str); 10] = [
-        (is_comparing, Command::OPEN, "go to divergence"),
+        (
+            lab.other.as_ref().is_some_and(|it| it.twin.shared.parting.is_some()),
+            Command::OPEN,
+            "go to divergence",
+        ),
         (is_comparing, Action::Compare.into(), "change"),
         (matches!(lab.picture, Picture::SpaceTime(_)), Action::Picture.into(), "cluster"),
         (lab.watcher.is_some(), Action::Observe.into(), "next point of view"),
@@ -63,7 +67,9 @@ pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
         let offers = context.offers();
         let named =
             |it: &Offer| key_hint(it.commands.iter().map(|it| context.hints().name(*it)), it.label);
-        offers.iter().take(run_offers::INCIDENT_MAIN).filter_map(named).collect()
+        // The help has those that follow the sources.
+        let main = offers.split_inclusive(|it| it.commands == [Action::Details.into()]).take(1);
+        main.flatten().filter_map(named).collect()
     } else {
         lab_keys(context, lab)
     };
@@ -88,7 +94,6 @@ pub(crate) fn run_controls<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a>
     let taken = 2 + counter.as_ref().map_or(0, |it| it.len() + 3);
     let mut keys = footer(context, lab).row(usize::from(context.size.0).saturating_sub(taken));
     keys.extend(counter.map(|it| (it, String::new())));
-
     let mut time = playback_status(lab);
     if context.presenter.is_some() && card.is_none() {
         time = format!("experiment   {time}");

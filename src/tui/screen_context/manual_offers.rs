@@ -1,10 +1,13 @@
 //! The keys of manual mode.
 
+use crate::lab::assessment::Assessment;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, PAGES, UP_DOWN};
+use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, MILESTONES, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::Offer;
+
+pub(crate) const NO_MESSAGE: &str = "No message is in flight. Send a request, or fire a timeout.";
 
 /// Lists the offers of the footer's first row, which depend on what is waiting.
 pub(crate) fn first_row(lab: &Lab) -> Vec<Offer> {
@@ -81,10 +84,35 @@ pub(super) fn all(context: &Context<'_>, lab: &Lab) -> Vec<Offer> {
         Offer::of(Action::Heal, "heal"),
         Offer::of(Action::Details, "details"),
         Offer::of(Action::Compare, "compare"),
-        Offer::new(&PAGES, "earlier messages", "Scrolls the sequence diagram."),
+        Offer::new(scroll_keys(context), "earlier messages", "Scrolls the sequence diagram."),
     ]);
-    let anew =
-        [Offer::of(Action::Again, "restart"), Offer::of(Command::ChangeProtocol, "protocol")];
-    offers.extend(anew.into_iter().filter(|_| context.presenter.is_none()));
+    offers.extend(context.presenter.is_none().then(|| Offer::of(Action::Again, "restart")));
+    offers.push(Offer::of(Command::ChangeProtocol, "protocol"));
     offers
+}
+
+/// Returns why one of the lab's commands has nothing to act on while the clock is stopped.
+pub(crate) fn refusal(lab: &Lab, command: Command) -> Option<&'static str> {
+    let is_still = !lab.running && lab.is_quiet() && !lab.has_next_line();
+    match command {
+        // Whether a fault is masked cannot be told before the timers have run.
+        Command::Action(Action::Why) if !has_failed(lab) => {
+            Some("Nothing has failed yet. Let it run to see whether a request does.")
+        }
+        Command::Action(Action::Run | Action::Next) if is_still => Some(NO_MESSAGE),
+        _ => None,
+    }
+}
+
+fn has_failed(lab: &Lab) -> bool {
+    let run = Assessment::with_scene(lab.session(), &lab.scene);
+    run.violation().is_some()
+        || run.failure().is_some()
+        || run.abort().is_some()
+        || run.all_findings().any(crate::oracles::Finding::is_repeated_work)
+}
+
+/// Returns the commands that scroll the diagram. In a talk, the paging keys belong to the remote.
+pub(crate) const fn scroll_keys(context: &Context<'_>) -> &'static [Command; 2] {
+    if context.presenter.is_some() { &MILESTONES } else { &PAGES }
 }

@@ -12,7 +12,6 @@ pub(crate) mod run_offers;
 pub(crate) mod screen;
 pub mod startup_options;
 
-use screen::Commands;
 use startup_options::{HomeEntry, Options};
 
 use crate::causes::Chain;
@@ -87,7 +86,6 @@ pub(crate) struct Context<'a> {
     pub front: Front<'a>,
     /// The name of the screen behind the open run. Without a run, the home screen resumes that.
     pub stacked: Option<&'a str>,
-
     /// Whether the home screen shows one of its lists.
     pub is_in_home_list: bool,
     pub practice: &'a Practice,

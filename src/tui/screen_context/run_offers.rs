@@ -1,13 +1,11 @@
 //! The keys of the screens that show a run: the lab, an incident and the explanation.
 
 use super::screen::Offer;
+use crate::tui::incident;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{Command, PAGES, UP_DOWN};
+use crate::tui::input::command::{Command, MILESTONES, PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::Page;
-
-const MILESTONES: [Command; 2] =
-    [Command::Action(Action::PreviousMilestone), Command::Action(Action::NextMilestone)];
 
 /// Lists the keys of the detail panes, most useful first.
 pub(crate) fn of_details(lab: &Lab) -> Vec<Offer> {
@@ -21,9 +19,6 @@ pub(crate) fn of_details(lab: &Lab) -> Vec<Offer> {
         Offer::of(Action::Why, "why"),
     ]
 }
-
-/// The number of an incident's offers that its footer shows.
-pub(crate) const INCIDENT_MAIN: usize = 5;
 
 /// Lists the keys of an incident's open page, most useful first.
 pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
@@ -42,19 +37,18 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
         ],
         Page::ExternalAccount | Page::Sources => vec![arrows("scroll", "Scrolls the page.")],
         Page::Cascade | Page::Chart | Page::Summary => {
+            let (has_steps, is_over) = incident::progress(player, lab);
             let compare = one(Action::Compare, "compare", "Compares the outage with a what-if.");
             let retold = one(Action::Observe, "other account", "Shows a second account of it.");
             let offers = [
-                Some(one(
-                    Action::Run,
-                    if lab.running { "pause" } else { "run" },
-                    "Runs or pauses.",
-                )),
+                (!is_over).then(|| {
+                    one(Action::Run, if lab.running { "pause" } else { "run" }, "Runs or pauses.")
+                }),
                 Some(Offer::new(&MILESTONES, "step", "Goes to the previous or next step.")),
-                Some(one(Action::Why, "why", "Explains the selected step.")),
+                has_steps.then(|| one(Action::Why, "why", "Explains the selected step.")),
                 (!player.incident.what_ifs.is_empty()).then_some(compare),
                 Some(one(Action::Details, "sources", "Lists the sources, and what is assumed.")),
-                Some(arrows("all steps", "Lists the steps so far, and selects one.")),
+                has_steps.then(|| arrows("all steps", "Lists the steps so far, and selects one.")),
                 player.incident.retold_by.as_ref().map(|_| retold),
                 Some(one(Action::GoTo, "go to", "Goes to a time of the day.")),
                 Some(one(Action::Picture, "chart", "Enlarges the chart.")),
@@ -78,10 +72,10 @@ pub(crate) const INCIDENT_TERMS: [(&str, &str); 4] = [
 ];
 
 pub(crate) fn of_explanation(lab: &Lab) -> Vec<Offer> {
-    match (lab.explanation(), lab.why.cursor.details) {
+    match (lab.explanation(), lab.why.cursor.shows_details) {
         (None, _) => Vec::new(),
-        (_, Some(_)) => vec![Offer::new(&UP_DOWN, "scroll", "Scrolls the page.")],
-        (_, None) => {
+        (_, true) => vec![Offer::new(&UP_DOWN, "scroll", "Scrolls the page.")],
+        (_, false) => {
             let open = Offer::new(&[Command::OPEN], "go there", "Shows the run at that moment.");
             let offers = [
                 Some(Offer::new(&UP_DOWN, "select", "Selects a sentence, and shows its evidence.")),

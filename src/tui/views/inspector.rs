@@ -17,7 +17,7 @@ use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{Address, CausalParent, EventId, EventKind, Inspection, ProcessState, Span};
 use crate::tui::widgets::event_glyphs;
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::{Row, first_fit, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::{faults, mechanisms};
@@ -66,7 +66,7 @@ impl View for Inspector {
         };
         let lines: Lines<'_> = lines.into_iter().flat_map(wrap).collect();
         let scroll = if options.focus == Pane::Inspector { options.scroll } else { 0 };
-        let window = Window::within(scroll, lines.len(), inner);
+        let window = Viewport::within(scroll, lines.len(), inner);
         if let Some(place) = rows(inner).nth(window.shown) {
             Row::new(options.theme).say(StyleRole::Muted, window.hint()).draw_right(place, 0, buf);
         }

@@ -6,6 +6,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
 
 use super::lifelines;
 use crate::lab::text::message_fields::ArrowLabel;
@@ -19,7 +20,7 @@ use crate::tui::widgets::sequence::{
     Drawing, Emphasis, End, Fate, Leg, Lifeline, Options, Row, Sequence, Shape, Spacing,
 };
 use crate::tui::widgets::stage::Loss;
-use crate::tui::widgets::theme::StyleRole;
+use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The least room for a lifeline, with its name.
 const PITCH_MIN: u16 = 7;
@@ -58,16 +59,23 @@ pub(crate) fn labelled(row: Row, label: ArrowLabel) -> Row {
 
 pub(crate) struct Chart {
     pub members: Vec<Address>,
-    sequence: Sequence,
+    pub sequence: Sequence,
     /// The indices of the exchanges that each row shows.
     pub sources: Vec<Vec<usize>>,
 }
 
 impl Chart {
     /// Gives a lifeline to as many of `wanted` as fit in `width`, with the clients on the left.
-    pub fn members(wanted: impl Iterator<Item = Address>, width: u16) -> Vec<Address> {
-        let mut seen = BTreeSet::new();
-        let first = wanted.filter(|it| seen.insert(*it)).take((width / PITCH_MIN).into());
+    pub fn members(
+        wanted: impl Iterator<Item = Address>,
+        width: u16,
+        theme: &Theme,
+    ) -> Vec<Address> {
+        let (mut seen, mut pitch) = (BTreeSet::new(), usize::from(PITCH_MIN));
+        let first = wanted.filter(|it| seen.insert(*it)).zip(1..).map_while(|(who, count)| {
+            pitch = pitch.max(theme.tell(who.to_string()).width() + 3);
+            (count * pitch <= width.into()).then_some(who)
+        });
         let mut members: Vec<_> = first.collect();
         members.sort_unstable_by_key(|it| (it.is_node(), *it));
         members
@@ -95,7 +103,7 @@ impl Chart {
             exchanges.iter().flat_map(|it| &it.label.lettered).copied().collect();
         let legend: Vec<String> =
             words.iter().map(|word| format!("{} = {word}", &word[..1])).collect();
-        let mut sequence = Sequence { lifelines, rows: Vec::new(), legend: legend.join(", ") };
+        let mut sequence = Sequence { lifelines, legend: legend.join(", "), ..Sequence::default() };
         let sources = if members.is_empty() { Vec::new() } else { sequence.arrange(&entries) };
         Chart { members, sequence, sources }
     }

@@ -15,7 +15,7 @@ pub(crate) const GAP: usize = 2;
 
 /// A place where a click presses a key. A place that is listed twice presses two.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Button {
+pub(crate) struct KeySpot {
     pub area: Rect,
     /// The key, by the name that the screen shows.
     pub key: String,
@@ -43,7 +43,7 @@ pub(crate) fn wrap<'a>(first: Row<'a>, hints: &[KeyHint], width: usize) -> Vec<R
 }
 
 /// Draws rows of keys from the top of `area`, and returns their buttons.
-pub(crate) fn draw(rows: &[Row<'_>], area: Rect, buf: &mut Buffer) -> Vec<Button> {
+pub(crate) fn draw(rows: &[Row<'_>], area: Rect, buf: &mut Buffer) -> Vec<KeySpot> {
     draw_rows(rows, area, buf);
     rows.iter().zip(area.rows()).flat_map(|(row, at)| row.buttons(at)).collect()
 }
@@ -67,14 +67,14 @@ impl Row<'_> {
             let has_label = index + 1 == names.len() && (index == 0 || !is_digits);
             let width = if has_label { self.width() - x } else { name.width() };
             let key = name.trim_end_matches(is_separator).to_owned();
-            self.keys.push(Button { area: Rect::new(x as u16, 0, width as u16, 1), key });
+            self.keys.push(KeySpot { area: Rect::new(x as u16, 0, width as u16, 1), key });
             x += width;
         }
     }
 
     /// Returns the row's buttons, if it is drawn in `at`.
-    pub(crate) fn buttons(&self, at: Rect) -> impl Iterator<Item = Button> {
+    pub(crate) fn buttons(&self, at: Rect) -> impl Iterator<Item = KeySpot> {
         let moved = move |it: Rect| Rect { x: at.x + it.x, y: at.y, ..it }.intersection(at);
-        self.keys.iter().map(move |it| Button { area: moved(it.area), key: it.key.clone() })
+        self.keys.iter().map(move |it| KeySpot { area: moved(it.area), key: it.key.clone() })
     }
 }

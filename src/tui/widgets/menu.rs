@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use super::drawing::{draw_centred_box, put};
 use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
-use crate::tui::widgets::scroll::Window;
+use crate::tui::widgets::scroll::Viewport;
 
 /// Draws the menu, and returns the area and index of each visible item.
 pub(crate) fn draw(
@@ -17,7 +17,8 @@ pub(crate) fn draw(
 ) -> Vec<(Rect, usize)> {
     let height = (items.len() as u16).saturating_add(2).min(area.height);
     let inner = draw_centred_box(theme, area, 80, height, title, buf);
-    let window = Window::around(selected, items.len(), Window::within(0, items.len(), inner).shown);
+    let window =
+        Viewport::around(selected, items.len(), Viewport::within(0, items.len(), inner).shown);
     let mut rows = Vec::new();
     for (row, place) in (0..).zip(window.range()) {
         let style = if place == selected { StyleRole::Selection } else { StyleRole::Text };

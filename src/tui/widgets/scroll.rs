@@ -3,36 +3,36 @@
 use ratatui::layout::Rect;
 
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::spans::{Line, draw_rows};
+use crate::tui::widgets::spans::{TextRow, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Number of rows that Page Up and Page Down scroll.
 pub(crate) const PAGE_ROWS: isize = 10;
 
 #[derive(Clone, Copy)]
-pub(crate) struct Window {
+pub(crate) struct Viewport {
     pub above: usize,
     pub shown: usize,
     pub below: usize,
 }
 
-impl Window {
+impl Viewport {
     /// Begins at the row `first` of `count`, or earlier if that would leave some of `room` empty.
-    pub fn at(first: usize, count: usize, room: usize) -> Window {
+    pub fn at(first: usize, count: usize, room: usize) -> Viewport {
         let shown = room.min(count);
         let above = first.min(count - shown);
-        Window { above, shown, below: count - shown - above }
+        Viewport { above, shown, below: count - shown - above }
     }
 
     /// Like `at`, but keeps the last row of `area` for the hint, if there is one.
-    pub fn within(first: usize, count: usize, area: Rect) -> Window {
+    pub fn within(first: usize, count: usize, area: Rect) -> Viewport {
         let height = usize::from(area.height);
-        Window::at(first, count, height - usize::from(count > height && height > 1))
+        Viewport::at(first, count, height - usize::from(count > height && height > 1))
     }
 
     /// Keeps the selected row near the middle.
-    pub fn around(selected: usize, count: usize, room: usize) -> Window {
-        Window::at(selected.saturating_sub(room / 2), count, room)
+    pub fn around(selected: usize, count: usize, room: usize) -> Viewport {
+        Viewport::at(selected.saturating_sub(room / 2), count, room)
     }
 
     pub const fn range(self) -> std::ops::Range<usize> {
@@ -55,12 +55,12 @@ pub(crate) fn by(first: usize, rows: isize, hidden: usize) -> usize {
 /// Draws rows from the row `first` on, and names the `keys` that scroll if some do not fit. Returns
 /// how many do not.
 pub(crate) fn draw<'a>(
-    rows: &[impl Line<Canvas<'a>>],
+    rows: &[impl TextRow<Canvas<'a>>],
     (first, keys): (usize, &str),
     area: Rect,
     canvas: &mut Canvas<'a>,
 ) -> usize {
-    let window = Window::within(first, rows.len(), area);
+    let window = Viewport::within(first, rows.len(), area);
     let rest = draw_rows(&rows[window.range()], area, canvas);
     if window.shown < rows.len() && !rest.is_empty() {
         let hints = [format!("{} ({keys} to scroll)", window.hint()), window.hint()];

@@ -25,21 +25,24 @@ struct Piece<'a> {
     style: StyleRole,
     text: &'a str,
     spaces_before: usize,
+    space_style: StyleRole,
     may_start_row: bool,
 }
 
 /// Splits text at its spaces, and words that are wider than `room` wherever they can be.
 fn pieces(spans: &[(StyleRole, String)], room: usize) -> Vec<Piece<'_>> {
-    let (mut all, mut spaces) = (Vec::new(), 0);
+    let (mut all, mut spaces, mut space_style) = (Vec::new(), 0, StyleRole::Text);
     for (style, text) in spans {
         for (index, word) in text.split([' ', '\t', '\r', '\n']).enumerate() {
-            spaces += usize::from(index > 0);
+            if index > 0 {
+                (spaces, space_style) = (spaces + 1, *style);
+            }
             let parts = fragments(word, room).into_iter().filter(|it| !it.is_empty());
             for (index, text) in parts.enumerate() {
                 // A unit stays with its number, and punctuation with the word before it.
                 let may_start_row = index > 0 || spaces > 0 && !is_unit(word);
                 let spaces_before = std::mem::take(&mut spaces);
-                all.push(Piece { style: *style, text, spaces_before, may_start_row });
+                all.push(Piece { style: *style, text, spaces_before, space_style, may_start_row });
             }
         }
     }
@@ -61,7 +64,12 @@ fn wrap_words(all: &[Piece<'_>], hang: usize, width: usize) -> Vec<Spans> {
         let (indent, mut row) = (room.min(if rows.is_empty() { lead } else { hang }), Spans::new());
         for piece in groups.into_iter().flatten() {
             let spaces = " ".repeat(if row.is_empty() { indent } else { piece.spaces_before });
-            row.extend([(StyleRole::Text, spaces), (piece.style, piece.text.to_owned())]);
+            let style = if row.is_empty() && !rows.is_empty() {
+                StyleRole::Text
+            } else {
+                piece.space_style
+            };
+            row.extend([(style, spaces), (piece.style, piece.text.to_owned())]);
         }
         rows.push(row);
     }
@@ -79,6 +87,7 @@ pub(crate) fn reflow(spans: &[(StyleRole, String)], hang: usize, width: u16) -> 
     let mut all = pieces(spans, width.into());
     for (index, piece) in all.iter_mut().enumerate() {
         piece.spaces_before = usize::from(index > 0 && piece.spaces_before > 0);
+        piece.space_style = StyleRole::Text;
     }
     wrap_words(&all, hang, width.into())
 }
@@ -101,18 +110,18 @@ pub(crate) fn paragraph(style: StyleRole, text: &str, width: usize) -> Vec<Spans
 }
 
 /// A line of text that can be drawn on a `Target`.
-pub(crate) trait Line<Target> {
+pub(crate) trait TextRow<Target> {
     fn draw_on(&self, at: Rect, target: &mut Target);
 }
 
-impl Line<Canvas<'_>> for Spans {
+impl TextRow<Canvas<'_>> for Spans {
     fn draw_on(&self, at: Rect, canvas: &mut Canvas<'_>) {
         canvas.line(at, self);
     }
 }
 
 /// Draws rows from the top of `area`, and returns what is left.
-pub(crate) fn draw_rows<T>(rows: &[impl Line<T>], area: Rect, target: &mut T) -> Rect {
+pub(crate) fn draw_rows<T>(rows: &[impl TextRow<T>], area: Rect, target: &mut T) -> Rect {
     area.rows().zip(rows).for_each(|(at, row)| row.draw_on(at, target));
     split_top(area, rows.len() as u16).1
 }

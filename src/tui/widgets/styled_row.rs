@@ -13,7 +13,7 @@ use super::theme::{StyleRole, Theme};
 pub(crate) use crate::lab::text::typography::capitalised;
 use crate::sim::Instant;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::key_row::Button;
+use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::Spans;
 
@@ -23,7 +23,7 @@ pub struct Row<'a> {
     pub(crate) theme: &'a Theme,
     spans: Spans,
     width: usize,
-    pub(super) keys: Vec<Button>,
+    pub(super) keys: Vec<KeySpot>,
 }
 
 impl<'a> Row<'a> {
@@ -132,13 +132,13 @@ impl<'a> Row<'a> {
     }
 }
 
-impl spans::Line<Buffer> for Row<'_> {
+impl spans::TextRow<Buffer> for Row<'_> {
     fn draw_on(&self, at: Rect, buf: &mut Buffer) {
         self.draw(at, buf);
     }
 }
 
-impl spans::Line<Canvas<'_>> for Row<'_> {
+impl spans::TextRow<Canvas<'_>> for Row<'_> {
     fn draw_on(&self, at: Rect, canvas: &mut Canvas<'_>) {
         self.draw(at, canvas.buf);
     }

@@ -7,6 +7,7 @@ use faultlab::sim::Instant;
 
 use super::stored::{self, open_lesson, progress_of};
 use crate::common::text;
+use crate::scratch::Scratch;
 use crate::share::share;
 
 /// The folders whose files go through `faultlab check`.
@@ -88,5 +89,38 @@ fn a_lesson_that_has_to_start_again_says_so() {
     for kept in [rewritten, renamed] {
         let screen = text(&mut open_lesson("dead-or-silent", kept), 80, 24);
         assert!(screen.contains("so it starts again"), "{screen}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_line_that_did_nothing_is_only_a_warning_if_the_lab_saved_it() {
+    let (scratch, saved) = (Scratch::new(), stored::read("3807767d/idle-line-script.ron"));
+    let written = saved.split_once('\n').expect("the seed comes first").1;
+    for (text, codes) in [(&*saved, [0, 0]), (written, [2, 1])] {
+        scratch.write("a.ron", text);
+        let runs =
+            [&["check", "a.ron"][..], &["present", "a.ron", "--check"]].map(|it| scratch.run(it));
+        assert!(runs.iter().all(|it| it.err.contains("matches no message")), "{runs:?}");
+        assert_eq!(runs.map(|it| it.code), codes.map(Some));
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn its_lessons_draw_all_that_they_point_at() {
+    let files = std::fs::read_dir(stored::path("3807767d/lessons")).expect("it is there");
+    let mut names: Vec<_> = files
+        .flatten()
+        .filter_map(|it| it.file_name().into_string().ok())
+        .filter(|it| it.starts_with('l'))
+        .collect();
+    names.sort();
+    assert_eq!(names.len(), 14);
+    for name in share(names) {
+        let text = stored::read(&format!("3807767d/lessons/{name}"));
+        for it in faultlab::tui::app::lint_lesson(&name, &text).1 {
+            assert!(!it.message.contains("the screen") && !it.message.contains("no room"), "{it}");
+        }
     }
 }

@@ -5,17 +5,19 @@ use faultlab::lessons::progress::Answer;
 use faultlab::tui::app::controllers::{design, on_call};
 use faultlab::tui::screen_context::startup_options::Start;
 use faultlab::tui::screen_context::{OpenScreen, builtin_content};
+use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
 
 use super::home_and_taxonomy::{at_home, press, screen, shows};
+use crate::common::former_talk;
 
 /// A screen: what to open, the keys that lead from there to it, and a text that only it has.
-type Visit = (&'static str, &'static str, &'static str);
+pub(super) type Visit = (&'static str, &'static str, &'static str);
 
 /// The one screen without a lab, which would give the answers away.
-const EXAM: &str = "lesson exam";
+pub(super) const EXAM: &str = "lesson exam";
 
-const SCREENS: [Visit; 32] = [
+pub(super) const SCREENS: [Visit; 32] = [
     ("", "down enter", "faultlab › Course"),
     ("", "end enter", "faultlab › Reference"),
     ("", "T", "The nine failure classes"),
@@ -51,7 +53,7 @@ const SCREENS: [Visit; 32] = [
 ];
 
 /// Lets computations finish, without playing the run.
-fn settle(state: &mut State) {
+pub(super) fn settle(state: &mut State) {
     for _ in 0..20_000 {
         if !state.only_asks() {
             break;
@@ -60,7 +62,7 @@ fn settle(state: &mut State) {
     }
 }
 
-fn play(state: &mut State, keys: &str) -> String {
+pub(super) fn play(state: &mut State, keys: &str) -> String {
     for key in keys.split_whitespace() {
         press(state, key);
         settle(state);
@@ -69,13 +71,16 @@ fn play(state: &mut State, keys: &str) -> String {
     screen(state)
 }
 
-fn open(what: &str, keys: &str) -> State {
+pub(super) fn open(what: &str, keys: &str) -> State {
     let mut state = at_home((80, 24));
     let link = on_call::open_link(&mut state, what).or_else(|| design::open_link(&mut state, what));
     match (link, what.strip_prefix("lesson ")) {
         (Some(opened), _) => opened.expect("the link is valid"),
         (_, Some(name)) => state.open(Start::Lesson(name.to_owned())),
         _ if what.is_empty() => {}
+        _ if what == "older talk" => {
+            state.open(Start::Talk(Box::new(Presenter::new(String::new(), former_talk("silence")))))
+        }
         _ if what == "review" => open_review(&mut state),
         _ if what == "last page" => finish_lesson(&mut state),
         _ => state.open(builtin_content::named(what).expect("it is built in")),

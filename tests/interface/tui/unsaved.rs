@@ -136,7 +136,7 @@ fn a_crashed_node_cannot_crash_after_a_message() {
     press(&mut state, "m space W :crash_n1 enter");
     let made = commands(&state);
     press(&mut state, "X");
-    assert!(text(&mut state, 80, 24).contains("n1 has crashed already"));
+    assert!(text(&mut state, 80, 24).contains("receiver has crashed already"));
     assert_eq!(commands(&state), made);
 }
 

@@ -3,6 +3,7 @@
 pub(crate) mod idle;
 pub(crate) mod message_names;
 pub(crate) mod moments;
+pub(crate) mod port;
 pub(crate) mod suggestion;
 #[cfg(test)]
 mod tests;

@@ -31,6 +31,7 @@ use crate::sim::model::node_runtime_state::{HeldMessage, ProcessState};
 use crate::sim::model::work_queue::Worker;
 use crate::sim::protocol::WriteId;
 use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
+use crate::sim::{CrashDurability, Span};
 
 impl Kernel {
     pub(super) fn inject(&mut self, fault: FaultId, plan: &Plan, sink: &mut TraceSink) {
@@ -122,6 +123,20 @@ impl Kernel {
         self.record_baseline(fault, &primitive, applied);
         let Some(held) = self.faults.get_mut(&fault) else { return };
         let (holds_for, then) = (held.duration.take(), std::mem::take(&mut held.follow_ups));
+        // A wipe without downtime is meant for a node that has crashed already.
+        if let (Some(Span::ZERO), FaultPrimitive::Disk { node, mood: CrashDurability::Wiped }) =
+            (holds_for, &*primitive)
+        {
+            for who in node.members().iter().filter(|who| who.is_node()) {
+                if self
+                    .nodes
+                    .get(who.index())
+                    .is_some_and(|it| it.process_state == ProcessState::Down)
+                {
+                    self.crash(*who, applied, sink);
+                }
+            }
+        }
         if let Some(span) = holds_for {
             self.queue.push(self.now + span, PendingEvent::Heal { fault });
         }

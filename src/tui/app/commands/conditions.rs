@@ -1,13 +1,17 @@
 //! The conditions under which commands work, each with the reason that the user is given.
 
 use super::Text;
+use crate::sim::kernel::director::Waiting;
+use crate::talks::Phase;
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::remedy_search::NO_FIX;
+use crate::tui::screen_context::front::Front;
+use crate::tui::screen_context::manual_offers::NO_MESSAGE;
 use crate::tui::screen_context::{Context, OpenScreen};
 use crate::tui::views::view_inputs::{Pane, Selection};
 
-pub(super) type Condition = fn(&Context<'_>) -> Result<(), Text>;
+pub(super) type Requirement = fn(&Context<'_>) -> Result<(), Text>;
 
 const PAUSED: Text = "The lesson has paused the run. Press Enter to continue.";
 
@@ -37,11 +41,14 @@ pub(super) fn in_talk(context: &Context<'_>) -> Result<(), Text> {
     require(context.presenter.is_some(), "No talk is in progress.")
 }
 
-pub(super) fn outside_talks(context: &Context<'_>) -> Result<(), Text> {
-    require(context.presenter.is_none(), "This does not work in a talk.")
+pub(super) fn has_moments(context: &Context<'_>) -> Result<(), Text> {
+    let has_services = run(context)?.session().scenario().services().is_some();
+    require(!has_services, "A service graph has no textbook moment.")
 }
 
 pub(super) fn may_stop_clock(context: &Context<'_>) -> Result<(), Text> {
+    let is_story = matches!(context.front, Front::Incident(_));
+    require(!is_story, "Manual mode is part of the lab. Open the lab first.")?;
     require(run(context)?.cue.is_none(), "This does not work in a talk.")
 }
 
@@ -133,6 +140,43 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
     if let Some(lesson) = lab.leading_lesson().filter(|_| !lab.details) {
         return Err(lesson.first());
     }
+    let is_identical = lab.other.as_ref().is_some_and(|it| it.twin.shared.parting.is_none());
+    require(!is_identical || lab.details, "The runs have not diverged yet.")?;
     let picks_events = matches!(lab.focus, Pane::Events | Pane::Chain | Pane::Timeline);
     require(!picks_events || lab.event.is_some(), "Select an event with the arrow keys first.")
+}
+
+pub(super) fn at_question(context: &Context<'_>) -> Result<(), Text> {
+    require(
+        context.presenter.is_some_and(|it| it.stop.phase == Phase::Begins),
+        "No question is open.",
+    )
+}
+
+fn manual_run<'a>(context: &Context<'a>) -> Result<&'a Lab, Text> {
+    if let Front::Manual(lab) = context.front { Ok(lab) } else { Err(super::NOT_HERE) }
+}
+
+pub(super) fn has_receiver(context: &Context<'_>) -> Result<(), Text> {
+    require(manual_run(context)?.scene.clients > 0, "This run has no clients.")?;
+    require(run(context)?.selected_member().is_node(), "Select the node that gets the request.")
+}
+
+pub(super) fn has_timer(context: &Context<'_>) -> Result<(), Text> {
+    let lab = manual_run(context)?;
+    require(!lab.session().timers(lab.selected_member()).is_empty(), "No timer is running there.")
+}
+
+pub(super) fn message(context: &Context<'_>) -> Result<Waiting, Text> {
+    Ok(manual_run(context)?.selected_message().ok_or(NO_MESSAGE)?.1)
+}
+
+pub(super) fn is_in_flight(context: &Context<'_>) -> Result<(), Text> {
+    require(!message(context)?.is_held, "This message is held already.")
+}
+
+pub(super) fn can_crash_receiver(context: &Context<'_>) -> Result<(), Text> {
+    let receiver = message(context)?.to;
+    require(receiver.is_node(), "Only a node can crash.")?;
+    require(!run(context)?.is_down(receiver), "The receiver has crashed already.")
 }

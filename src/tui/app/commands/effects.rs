@@ -99,8 +99,8 @@ pub(super) fn share_run(state: &mut State) {
 pub(super) fn next_theme(state: &mut State) {
     let here = THEMES.iter().position(|(name, _)| *name == state.theme.name).unwrap_or(0);
     let (name, _) = THEMES[(here + 1) % THEMES.len()];
-    state.take_theme(name);
     state.say(format!("Theme: {name}"));
+    state.take_theme(name);
 }
 
 pub(super) fn toggle_mouse(state: &mut State) {

@@ -1,17 +1,17 @@
 //! The commands of the lab and of the whole program, in the order of the help and the search.
 
 use super::conditions::{
-    answered, has_begun, has_branches, has_fault, has_findings, has_fix, has_one_run,
+    answered, has_begun, has_branches, has_fault, has_findings, has_fix, has_moments, has_one_run,
     has_selection, has_service_levels, has_target, in_lab, is_built_in, is_home, may_run,
-    may_skip_ahead, may_step, may_stop_clock, outside_lessons, outside_talks, require, run,
-    unlocked,
+    may_skip_ahead, may_step, may_stop_clock, outside_lessons, require, run, unlocked,
 };
 use super::{Definition, Keys, Text, define, effects};
 use crate::lab::Seek;
 use crate::tui::app::controllers::{
     common_keys, manual, open_explanation, open_full_screen_pages as boards, prompt_keys,
 };
-use crate::tui::app::mouse_and_arrows::{move_selection, scroll_run};
+use crate::tui::app::mouse_and_arrows::move_selection;
+use crate::tui::app::scrolling::scroll_run;
 use crate::tui::app::state::Overlay;
 use crate::tui::input::action::Group::{Faults, Looking, Time};
 use crate::tui::input::action::{Action, Arrow};
@@ -71,11 +71,14 @@ pub(crate) static LAB: &[Definition] = &[
         .when(&[|it| run(it)?.next_experiment().map(drop)]).tries(lab::Lab::begin_experiment),
     define(Of(Action::Heal), "heal", "heal", &["0"],
         "Removes the selected node's faults. Press it twice to remove all faults.")
-        .group(Faults).on(LAB_AND_MANUAL).help(FAULTS, "heal").when(&[unlocked, has_fault]).tries(lab::Lab::heal),
+        .group(Faults).on(LAB_AND_MANUAL).help(FAULTS, "heal").when(&[unlocked, has_fault])
+        .tries(lab::Lab::heal),
     define(Of(Action::HealAll), "heal-all", "heal all", &[], "Removes all faults.")
         .group(Faults).when(&[unlocked, has_fault]).tries(lab::Lab::heal_all),
-    define(Of(Action::Run), "run", "run or pause", &["space", "p"], "Runs or pauses the simulation.")
-        .group(Time).on(&[Lab, Manual, Story, Taxonomy, Table]).help(TIME, "run or pause").when(&[may_run])
+    define(Of(Action::Run), "run", "run or pause", &["space", "p"],
+        "Runs or pauses the simulation.")
+        .group(Time).on(&[Lab, Manual, Story, Taxonomy, Table]).help(TIME, "run or pause")
+        .when(&[may_run])
         .changes(lab::Lab::toggle_running),
     define(Of(Action::Why), "why", "why", &["w"],
         "Traces the latest failure or error back to the fault that caused it.")
@@ -83,7 +86,8 @@ pub(crate) static LAB: &[Definition] = &[
         .does(open_explanation::open),
     define(Of(Action::Remedy), "remedy", "try the suggested fix", &["f"],
         "Reruns the scenario with the change that `why` found most effective.")
-        .group(Looking).on(LAB_AND_MANUAL).help(FAULTS, "try the fix").only(&[outside_lessons]).when(&[has_fix])
+        .group(Looking).on(LAB_AND_MANUAL).help(FAULTS, "try the fix").only(&[outside_lessons])
+        .when(&[has_fix])
         .does(|state| state.discard_run_for(Of(Action::Remedy), open_explanation::rerun_with_fix)),
     define(Of(Action::Compare), "compare", "compare", &["="],
         "Shows a second run side by side, without a fault or with one setting changed.")
@@ -109,22 +113,24 @@ pub(crate) static LAB: &[Definition] = &[
         .does(manual::toggle),
     define(Command::Moment, "textbook", "textbook moment", &["b"],
         "Opens this protocol's next textbook moment.")
-        .on(LAB_AND_MANUAL).help(RUN, "textbook moment").only(&[outside_lessons, outside_talks])
+        .on(LAB_AND_MANUAL).help(RUN, "textbook moment").only(&[outside_lessons, has_moments])
         .does(manual::open_moment),
     define(Command::ChangeProtocol, "protocol", "change protocol", &["P"],
         "Starts a run of another protocol, with the same faults if you want.")
-        .on(LAB_AND_MANUAL).help(RUN, "change protocol").only(&[outside_lessons, outside_talks])
+        .on(LAB_AND_MANUAL).help(RUN, "change protocol").only(&[outside_lessons])
         .does(|state| state.push_screen(ProtocolMenu::new(state.lab.as_deref()))),
     define(Of(Action::Help), "help", "help", &["?", "f1"], "Lists the keys of this screen.")
         .on(EVERY_SCREEN).global().does(|state| state.cover(Overlay::Help(0))),
     define(Of(Action::PreviousMilestone), "previous-milestone", "previous milestone", &["["],
         "Jumps to the previous election, fault, error or failure.")
-        .group(Time).help(TIME, "milestone").when(&[has_begun]).changes(|lab| _ = lab.seek(Seek::Previous(None))),
+        .group(Time).help(TIME, "milestone").when(&[has_begun])
+        .changes(|lab| _ = lab.seek(Seek::Previous(None))),
     define(Of(Action::NextMilestone), "next-milestone", "next milestone", &["]"],
         "Jumps to the next election, fault, error or failure.")
         .group(Time).help(TIME, "milestone").when(&[may_skip_ahead])
         .tries(|lab| (!lab.next_milestone()).then(|| NO_MILESTONE.to_owned())),
-    define(Of(Action::Slower), "slower", "slower", &["-"], "Lowers the speed, down to 1/100 of real time.")
+    define(Of(Action::Slower), "slower", "slower", &["-"],
+        "Lowers the speed, down to 1/100 of real time.")
         .group(Time).help(TIME, "speed")
         .when(&[|it| require(run(it)?.pace.clone().slower(), "This is the lowest speed.")])
         .changes(|lab| _ = lab.pace.slower()),
@@ -140,9 +146,12 @@ pub(crate) static LAB: &[Definition] = &[
         .changes(|lab| lab.pace = PlaybackSpeed::fitting(lab.session().scenario().protocol.entry().name)),
     define(Of(Action::GoTo), "go-to", "go to time", &["g"],
         "Jumps back or forward to a simulated time that you enter.")
-        .group(Time).help(TIME, "go to time").when(&[in_lab]).does(|state| state.ask(Prompt::text(Ask::Time))),
-    define(Of(Action::Beginning), "beginning", "beginning", &["home"], "Jumps to the start of the run.")
-        .group(Time).help(TIME, "beginning").when(&[|it| if is_home(it) { Ok(()) } else { has_begun(it) }])
+        .group(Time).help(TIME, "go to time").when(&[in_lab])
+        .does(|state| state.ask(Prompt::text(Ask::Time))),
+    define(Of(Action::Beginning), "beginning", "beginning", &["home"],
+        "Jumps to the start of the run.")
+        .group(Time).help(TIME, "beginning")
+        .when(&[|it| if is_home(it) { Ok(()) } else { has_begun(it) }])
         .changes(|lab| _ = lab.seek(Seek::Start)),
     define(Of(Action::Frontier), "frontier", "latest event", &["end"],
         "Jumps to the latest event simulated so far.")
@@ -159,16 +168,20 @@ pub(crate) static LAB: &[Definition] = &[
         .changes(|lab| lab.toggle_diagram(Picture::ServiceLevels)),
     define(Of(Action::Observe), "observe", "point of view", &["o"],
         "Shows only what one node, client or monitor can observe. Press it again for the next.")
-        .group(Looking).help(VIEWS, "point of view").when(&[answered]).changes(lab::Lab::cycle_viewpoint),
-    define(Of(Action::Open), "open", "open", &["enter"], "Opens the selected node, event or list entry.")
-        .group(Looking).on(EVERY_SCREEN).help(VIEWS, "inspect").when(&[has_selection]).changes(lab::Lab::open_selection),
+        .group(Looking).help(VIEWS, "point of view").when(&[answered])
+        .changes(lab::Lab::cycle_viewpoint),
+    define(Of(Action::Open), "open", "open", &["enter"],
+        "Opens the selected node, event or list entry.")
+        .group(Looking).on(EVERY_SCREEN).help(VIEWS, "inspect").when(&[has_selection])
+        .changes(lab::Lab::open_selection),
     define(Of(Action::NextPane), "next-pane", "next pane", &["tab"], "Focuses the next pane.")
         .group(Looking).on(&[Lab, Taxonomy, Design]).help(VIEWS, "next pane").when(&[in_lab])
         .changes(|lab| lab.focus_pane(1)),
     define(Of(Action::PreviousPane), "previous-pane", "previous pane", &["shift-tab"],
         "Focuses the previous pane.")
         .group(Looking).when(&[in_lab]).changes(|lab| lab.focus_pane(Pane::ALL.len() - 1)),
-    define(Of(Action::Zoom), "view", "zoom", &["v"], "Maximises the focused pane, or shows all panes again.")
+    define(Of(Action::Zoom), "view", "zoom", &["v"],
+        "Maximises the focused pane, or shows all panes again.")
         .group(Looking).help(VIEWS, "zoom").when(&[in_lab])
         .changes(|lab| (lab.zoomed, lab.details) = (!lab.zoomed || !lab.details, true)),
     define(Of(Action::Details), "details", "details", &["d"],
@@ -178,18 +191,22 @@ pub(crate) static LAB: &[Definition] = &[
     define(Of(Action::Move(Arrow::Up)), "up", "up", &["up", "k"], "Moves the selection up.")
         .group(Looking).on(EVERY_SCREEN)
         .help(FAULTS, "choose a target").does(|state| move_selection(state, Arrow::Up)),
-    define(Of(Action::Move(Arrow::Down)), "down", "down", &["down", "j"], "Moves the selection down.")
+    define(Of(Action::Move(Arrow::Down)), "down", "down", &["down", "j"],
+        "Moves the selection down.")
         .group(Looking).on(EVERY_SCREEN).help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Down)),
-    define(Of(Action::Move(Arrow::Left)), "left", "left", &["left", "h"], "Moves the selection left.")
+    define(Of(Action::Move(Arrow::Left)), "left", "left", &["left", "h"],
+        "Moves the selection left.")
         .group(Looking).on(EVERY_SCREEN).help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Left)),
-    define(Of(Action::Move(Arrow::Right)), "right", "right", &["right", "l"], "Moves the selection right.")
+    define(Of(Action::Move(Arrow::Right)), "right", "right", &["right", "l"],
+        "Moves the selection right.")
         .group(Looking).on(EVERY_SCREEN).help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Right)),
     define(Of(Action::Page(Arrow::Up)), "page-up", "page up", &["pageup"], "Scrolls up one page.")
         .group(Looking).on(EVERY_SCREEN).does(|state| scroll_run(state, -PAGE_ROWS)),
-    define(Of(Action::Page(Arrow::Down)), "page-down", "page down", &["pagedown"], "Scrolls down one page.")
+    define(Of(Action::Page(Arrow::Down)), "page-down", "page down", &["pagedown"],
+        "Scrolls down one page.")
         .group(Looking).on(EVERY_SCREEN).does(|state| scroll_run(state, PAGE_ROWS)),
     define(Of(Action::SwitchBranch), "switch-branch", "switch branch", &[],
         "Switches to another branch of this run.")
@@ -218,14 +235,17 @@ pub(crate) static LAB: &[Definition] = &[
         .does(|state| boards::show(state, Action::Table)),
     define(Of(Action::Lattice), "lattice", "lattice", &["L"],
         "Shows which failure classes can simulate which others, with a run as evidence for each.")
-        .group(Looking).on(&[Lab, Taxonomy, Table]).global().does(|state| boards::show(state, Action::Lattice)),
+        .group(Looking).on(&[Lab, Taxonomy, Table]).global()
+        .does(|state| boards::show(state, Action::Lattice)),
     define(Of(Action::Remedies), "remedies", "mechanism effects", &["R"],
         "Measures each mechanism against each failure class, with the mechanism on and off.")
-        .group(Looking).on(&[Lab, Taxonomy, Table]).global().does(|state| boards::show(state, Action::Remedies)),
+        .group(Looking).on(&[Lab, Taxonomy, Table]).global()
+        .does(|state| boards::show(state, Action::Remedies)),
     define(Of(Action::Palette), "palette", "search", &[":", "/", "ctrl-p"],
         "Finds any lesson, outage, scenario, term or action.")
         .on(EVERY_SCREEN).global().takes(effects::search),
-    define(Of(Action::Home), "home", "home screen", &["H"], "Goes to the home screen. The run stays open.")
+    define(Of(Action::Home), "home", "home screen", &["H"],
+        "Goes to the home screen. The run stays open.")
         .on(EVERY_SCREEN).global().when(&[|it| require(!is_home(it), "This is the home screen.")])
         .does(|state| (state.place, state.home.selected) = (OpenScreen::Home, 0)),
     define(Of(Action::Theme), "theme", "next theme", &[], "Switches to the next theme.")
@@ -233,9 +253,11 @@ pub(crate) static LAB: &[Definition] = &[
     define(Of(Action::Mouse), "mouse", "mouse", &[],
         "Turns mouse capture off, so that you can select text, or on again.")
         .on(EVERY_SCREEN).global().does(effects::toggle_mouse),
-    define(Of(Action::Motion), "motion", "motion", &[], "Turns the animation of messages on or off.")
+    define(Of(Action::Motion), "motion", "motion", &[],
+        "Turns the animation of messages on or off.")
         .does(effects::toggle_motion),
-    define(Of(Action::Back), "back", "leave", &["esc"], "Leaves this view or screen. It never quits.")
+    define(Of(Action::Back), "back", "leave", &["esc"],
+        "Leaves this view or screen. It never quits.")
         .on(EVERY_SCREEN).does(common_keys::leave),
     define(Of(Action::Suspend), "suspend", "suspend", &["ctrl-z"],
         "Suspends the program. Run `fg` to resume it.")

@@ -8,15 +8,16 @@ mod effects;
 pub(crate) mod lab;
 pub(crate) mod screens;
 
-use self::conditions::Condition;
+use self::conditions::Requirement;
 use crate::tui::app::controllers::drive_lesson;
 use crate::tui::app::state::State;
 use crate::tui::input::action;
 use crate::tui::input::action::{Action, Group};
 use crate::tui::input::command::{CLASSES, Command, Scope};
 use crate::tui::lab::Lab;
-use crate::tui::screen_context::Context;
+use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
+use crate::tui::screen_context::{Context, manual_offers};
 
 type Text = &'static str;
 type Keys = &'static [&'static str];
@@ -37,13 +38,13 @@ pub(crate) struct Definition {
     pub scopes: &'static [Scope],
     is_global: bool,
     help: Option<(Text, Text)>,
-    only: &'static [Condition],
-    when: &'static [Condition],
-    effect: Effect,
+    only: &'static [Requirement],
+    when: &'static [Requirement],
+    effect: Handler,
 }
 
 #[derive(Clone, Copy)]
-enum Effect {
+enum Handler {
     OfScreen,
     State(fn(&mut State)),
     StateWith(fn(&mut State, Command)),
@@ -64,7 +65,7 @@ const fn define(command: Command, id: Text, name: Text, keys: Keys, says: Text) 
         help: None,
         only: &[],
         when: &[],
-        effect: Effect::OfScreen,
+        effect: Handler::OfScreen,
     }
 }
 
@@ -89,32 +90,32 @@ impl Definition {
     }
 
     /// Says which kinds of run have the command.
-    const fn only(self, only: &'static [Condition]) -> Definition {
+    const fn only(self, only: &'static [Requirement]) -> Definition {
         Definition { only, ..self }
     }
 
     /// Says what the command needs at the moment, such as a fault to heal.
-    const fn when(self, when: &'static [Condition]) -> Definition {
+    const fn when(self, when: &'static [Requirement]) -> Definition {
         Definition { when, ..self }
     }
 
     const fn does(self, effect: fn(&mut State)) -> Definition {
-        Definition { effect: Effect::State(effect), ..self }
+        Definition { effect: Handler::State(effect), ..self }
     }
 
     /// Like `does`, for an effect that related commands share.
     const fn takes(self, effect: fn(&mut State, Command)) -> Definition {
-        Definition { effect: Effect::StateWith(effect), ..self }
+        Definition { effect: Handler::StateWith(effect), ..self }
     }
 
     /// Like `does`, for an effect on the open run alone.
     const fn changes(self, effect: fn(&mut Lab)) -> Definition {
-        Definition { effect: Effect::Run(effect), ..self }
+        Definition { effect: Handler::Run(effect), ..self }
     }
 
     /// Like `changes`, for an effect that may have a message for the user.
     const fn tries(self, effect: fn(&mut Lab) -> Option<String>) -> Definition {
-        Definition { effect: Effect::RunOrSay(effect), ..self }
+        Definition { effect: Handler::RunOrSay(effect), ..self }
     }
 }
 
@@ -169,7 +170,7 @@ impl Command {
             {
                 Some("There is no such failure class.")
             }
-            (_, Effect::OfScreen) => {
+            (_, Handler::OfScreen) => {
                 conditions::lesson(context).is_none_or(|it| !it.offers(self)).then_some(NOT_HERE)
             }
             _ => only.iter().chain(*when).find_map(|holds| holds(context).err()),
@@ -179,14 +180,14 @@ impl Command {
     /// Carries out a command that is available, and that the screen in front has not taken.
     pub(super) fn run(self, state: &mut State) {
         match self.definition().effect {
-            Effect::OfScreen => _ = drive_lesson::perform(state, self),
-            Effect::State(effect) => effect(state),
-            Effect::StateWith(effect) => effect(state, self),
-            Effect::Run(effect) => effects::change_run(state, &|lab| {
+            Handler::OfScreen => _ = drive_lesson::perform(state, self),
+            Handler::State(effect) => effect(state),
+            Handler::StateWith(effect) => effect(state, self),
+            Handler::Run(effect) => effects::change_run(state, &|lab| {
                 effect(lab);
                 None
             }),
-            Effect::RunOrSay(effect) => effects::change_run(state, &effect),
+            Handler::RunOrSay(effect) => effects::change_run(state, &effect),
         }
     }
 }
@@ -194,14 +195,24 @@ impl Command {
 impl Context<'_> {
     /// Returns why a command does not work on the screen in front, or `None` if it does.
     pub fn refusal(&self, command: Command) -> Option<Text> {
-        if self.front.scope() == Scope::Lab {
-            return command.unavailable_reason(self);
-        }
         let is_offered = || {
             command.is_contextual() || self.offers().iter().any(|it| it.commands.contains(&command))
         };
-        let works = command.applies_in(self.front.scope()) && (command.is_global() || is_offered());
-        (!works).then_some(NOT_HERE)
+        match self.front {
+            Front::Manual(lab) if command.is_global() || is_offered() => {
+                let usual =
+                    || command.unavailable_reason(self).filter(|_| command != Command::OPEN);
+                manual_offers::refusal(lab, command).or_else(usual)
+            }
+            Front::Board(_) | Front::Screen(_) | Front::Manual(_) => {
+                let works =
+                    command.applies_in(self.front.scope()) && (command.is_global() || is_offered());
+                (!works).then_some(NOT_HERE)
+            }
+            // These list only what they have a use for.
+            Front::Incident(_) | Front::Explanation(_) if is_offered() => None,
+            _ => command.unavailable_reason(self),
+        }
     }
 
     /// Lists the keys that this kind of run has in the lab, under their headings.
@@ -211,6 +222,9 @@ impl Context<'_> {
         lab::HEADINGS.map(|heading| {
             let offers = all.chunk_by(|a, b| a.help == b.help).filter_map(|related| {
                 let (_, label) = related[0].help.filter(|it| it.0 == heading)?;
+                let ends_experiment =
+                    self.presenter.is_some() && related[0].command == Action::Again.into();
+                let label = if ends_experiment { "back to the talk" } else { label };
                 let commands = related.iter().map(|it| it.command).collect();
                 Some(Offer { commands, label, says: related[0].says })
             });

@@ -1,12 +1,17 @@
 //! The commands of talks, and those that only some screens have.
 
-use super::conditions::in_talk;
+use super::conditions::{
+    at_question, can_crash_receiver, has_receiver, has_timer, in_talk, is_in_flight, message,
+    require,
+};
 use super::{Definition, Keys, Text, define, effects};
+use crate::tui::app::controllers::manual;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Scope::{
     Debrief, Design, Lesson, Manual, OnCall, Story, Table, Talk, Taxonomy,
 };
 use crate::tui::input::command::{Command, Former};
+use crate::tui::talk::presenter::Presenter;
 
 const fn talk(action: TalkAction, id: Text, keys: Keys, says: Text) -> Definition {
     define(Command::Action(Action::Talk(action)), id, id, keys, says)
@@ -19,19 +24,22 @@ const fn talk(action: TalkAction, id: Text, keys: Keys, says: Text) -> Definitio
 pub(crate) static TALK: &[Definition] = &[
     talk(TalkAction::Next, "talk-next", &["pagedown", "right", "down"],
         "Reveals the answer or goes to the next step."),
-    talk(TalkAction::Previous, "talk-previous", &["pageup", "left", "up"], "Goes back in the talk."),
+    talk(TalkAction::Previous, "talk-previous", &["pageup", "left", "up"],
+        "Goes back in the talk."),
     talk(TalkAction::Blank, "talk-blank", &["b", "."], "Blanks the screen. Any key restores it."),
     talk(TalkAction::Replay, "talk-replay", &["r"],
         "Replays the current step, or returns to it after an experiment."),
-    talk(TalkAction::Resume, "talk-resume", &["f5"], "Returns to the current step without replaying it."),
+    talk(TalkAction::Resume, "talk-resume", &["f5"],
+        "After an experiment, returns to the current step without replaying it."),
     talk(TalkAction::Vote, "talk-vote", &["enter"],
-        "At a question, asks for the number of votes for each answer."),
-    talk(TalkAction::Results, "talk-results", &["v"], "Shows or hides the votes as bars."),
+        "At a question, asks for the number of votes for each answer.").when(&[at_question]),
+    talk(TalkAction::Results, "talk-results", &["v"], "Shows or hides the votes as bars.")
+        .when(&[|it| require(it.presenter.and_then(Presenter::votes).is_some(), "No votes are counted.")]),
     talk(TalkAction::Experiment, "talk-experiment", &["x"],
         "Starts an experiment, in which you can select nodes, step and inject faults."),
 ];
 
-/// These act on a screen's private state, so that screen offers them and carries them out.
+/// A row without an effect acts on a screen's private state, so that screen offers it and carries it out.
 #[rustfmt::skip]
 pub(super) static SCREENS: &[Definition] = &[
     define(Command::Former(Former::Glossary), "glossary", "glossary", &["g"],
@@ -46,7 +54,8 @@ pub(super) static SCREENS: &[Definition] = &[
     define(Command::Former(Former::OpenInLab), "open-in-lab", "open in the lab", &["l"],
         "The same as `lab`, in a debrief or a design.")
         .on(&[Debrief, Design]),
-    define(Command::Hint, "hint", "hint", &["i"], "Shows the next hint.").on(&[Lesson, OnCall, Design]),
+    define(Command::Hint, "hint", "hint", &["i"], "Shows the next hint.")
+        .on(&[Lesson, OnCall, Design]),
     define(Command::Skip, "skip", "show me", &["x"], "Skips ahead, or shows the answer.")
         .on(&[Lesson, Story]),
     define(Command::RestartStep, "restart-step", "restart the step", &["r"],
@@ -105,28 +114,34 @@ pub(super) static SCREENS: &[Definition] = &[
     define(Command::FalseAlarm, "false-alarm", "false alarm", &["0"],
         "Says that the page was a false alarm. The selected node does not matter.")
         .on(&[OnCall]),
-    define(Command::Level(1), "level-1", "level 1", &["1"], "Deals a case of level 1.").on(&[Debrief]),
-    define(Command::Level(2), "level-2", "level 2", &["2"], "Deals a case of level 2.").on(&[Debrief]),
-    define(Command::Level(3), "level-3", "level 3", &["3"], "Deals a case of level 3.").on(&[Debrief]),
+    define(Command::Level(1), "level-1", "level 1", &["1"], "Deals a case of level 1.")
+        .on(&[Debrief]),
+    define(Command::Level(2), "level-2", "level 2", &["2"], "Deals a case of level 2.")
+        .on(&[Debrief]),
+    define(Command::Level(3), "level-3", "level 3", &["3"], "Deals a case of level 3.")
+        .on(&[Debrief]),
     define(Command::CaseLesson, "case-lesson", "lesson on this case", &["L"],
         "Opens the lesson on the class of this case.")
         .on(&[Debrief]),
-    define(Command::NextBrief, "next-brief", "next brief", &["n"], "Opens the next brief.").on(&[Design]),
-    define(Command::Write, "send-write", "send a write", &["W"], "Sends a write to the selected node.")
-        .on(&[Manual]),
+    define(Command::NextBrief, "next-brief", "next brief", &["n"], "Opens the next brief.")
+        .on(&[Design]),
+    define(Command::Write, "send-write", "send a write", &["W"],
+        "Sends a write to the selected node.")
+        .on(&[Manual]).when(&[has_receiver]).takes(manual::on_member),
     define(Command::Read, "send-read", "send a read", &["E"], "Sends a read to the selected node.")
-        .on(&[Manual]),
+        .on(&[Manual]).when(&[has_receiver]).takes(manual::on_member),
     define(Command::TimeOut, "time-out", "time out now", &["!"],
         "Fires the next timer of the selected node or client.")
-        .on(&[Manual]),
-    define(Command::Drop, "drop", "drop the message", &["D"], "Loses the selected message.").on(&[Manual]),
+        .on(&[Manual]).when(&[has_timer]).takes(manual::on_member),
+    define(Command::Drop, "drop", "drop the message", &["D"], "Loses the selected message.")
+        .on(&[Manual]).when(&[|it| message(it).map(drop)]).takes(manual::on_message),
     define(Command::Hold, "hold", "hold the message", &["z"],
         "Delays the selected message until you deliver it.")
-        .on(&[Manual]),
+        .on(&[Manual]).when(&[is_in_flight]).takes(manual::on_message),
     define(Command::Duplicate, "duplicate", "duplicate the message", &["u"],
         "Holds a copy of the selected message.")
-        .on(&[Manual]),
+        .on(&[Manual]).when(&[is_in_flight]).takes(manual::on_message),
     define(Command::CrashAfter, "crash-after", "crash its receiver", &["X"],
         "Delivers the selected message, and crashes its receiver at once.")
-        .on(&[Manual]),
+        .on(&[Manual]).when(&[can_crash_receiver]).takes(manual::on_message),
 ];

@@ -116,7 +116,6 @@ pub(crate) fn step_back(state: &mut State) {
     }
     let action = match state.front() {
         _ if state.over.is_some() => Action::Back,
-
         Front::Home if !state.context().is_in_home_list => {
             return state.say("This is the home screen.");
         }
@@ -178,6 +177,7 @@ fn leave_incident(state: &mut State) {
 /// Returns from the lab to the incident that the user has left for it.
 fn return_to_incident(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
+    lab.leave_manual();
     lab.show_overview();
     lab.incident.swap();
     lab.running = false;

@@ -9,7 +9,6 @@ mod course_tests;
 pub mod design;
 pub mod drive_lesson;
 mod exam;
-
 pub mod help_text;
 pub mod load_user_lessons;
 pub(crate) mod manual;

@@ -6,13 +6,13 @@ use crate::causes::{Brief, CauseAnalysis, Chain, contained, episodes, explain_pe
 use crate::lab::Seek;
 use crate::lab::assessment::Assessment;
 use crate::oracles::{Finding, Severity, Subject};
+use crate::tui::app::scrolling::{DIAGRAM_ROWS, scroll_diagram};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
-use crate::tui::lab::explained::{Cursor, Explained};
+use crate::tui::lab::explained::{Explained, WhyCursor};
 use crate::tui::lab::remedy_search::RemedySearch;
-use crate::tui::overlays::explanation;
 
 /// Starts the cause analysis of the selected or current error or failure, and opens the panel that
 /// explains it.
@@ -35,7 +35,7 @@ pub(crate) fn open(state: &mut State) {
         return;
     }
     lab.forget_outdated_explanations();
-    lab.why.cursor = Cursor::default();
+    lab.why.cursor = WhyCursor::default();
     // The panel covers the cluster, so the run must not go on behind it. A lesson keeps control.
     lab.running &= lab.guide.is_some();
     let finding = lab.finding_in_question();
@@ -156,25 +156,26 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
 /// Selects a sentence, goes to its moment, or shows or scrolls the counts and times. Returns whether
 /// the action was handled.
 fn select_step(state: &mut State, action: Action) -> bool {
-    let hidden = explanation::hidden_rows(&state.context());
     let Some(lab) = state.shown_lab() else { return false };
     let Some(explained) = lab.explanation() else { return false };
     let (selected, lines) = (explained.selected(lab.why.cursor), &explained.brief.lines);
     let (at, last) = (lines[selected].at, lines.len() - 1);
-    match (action, lab.why.cursor.details) {
-        (Action::Details, None) => lab.why.cursor.details = Some(0),
-        (Action::Details | Action::Back, Some(_)) => lab.why.cursor.details = None,
-        (Action::Move(Arrow::Down), Some(row)) => {
-            lab.why.cursor.details = Some(hidden.min(row + 1))
+    let here = WhyCursor { scroll: 0, ..lab.why.cursor };
+    match (action, here.shows_details) {
+        (Action::Details, _) | (Action::Back, true) => {
+            lab.why.cursor = WhyCursor { shows_details: !here.shows_details, ..here }
         }
-        (Action::Move(Arrow::Up), Some(row)) => {
-            lab.why.cursor.details = Some(row.saturating_sub(1))
+        (Action::Page(Arrow::Up), _) => scroll_diagram(state, -DIAGRAM_ROWS),
+        (Action::Page(_), _) => scroll_diagram(state, DIAGRAM_ROWS),
+        (Action::Move(Arrow::Up), true) => scroll_diagram(state, -1),
+        (Action::Move(Arrow::Down), true) => scroll_diagram(state, 1),
+        (Action::Move(Arrow::Down), false) => {
+            lab.why.cursor = WhyCursor { sentence: Some(last.min(selected + 1)), ..here }
         }
-        (Action::Move(Arrow::Down), None) => lab.why.cursor.sentence = Some(last.min(selected + 1)),
-        (Action::Move(Arrow::Up), None) => {
-            lab.why.cursor.sentence = Some(selected.saturating_sub(1))
+        (Action::Move(Arrow::Up), false) => {
+            lab.why.cursor = WhyCursor { sentence: Some(selected.saturating_sub(1)), ..here }
         }
-        (Action::Open, None) if lab.guide.is_none() => {
+        (Action::Open, false) if lab.guide.is_none() => {
             let here = lab.session().position().moves;
             lab.seek(Seek::Time(at));
             (lab.running, lab.why.jump_origin) =

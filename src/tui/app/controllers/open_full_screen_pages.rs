@@ -8,7 +8,7 @@ use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::{Board, BoardRequest, Remedies, Taxonomy};
 use crate::tui::input::action;
-use crate::tui::input::action::{Action, Arrow};
+use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, new_branch_message};
 
@@ -150,14 +150,6 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         Some(BoardRequest::Inject(digit)) => start_with_fault(state, digit),
     }
     true
-}
-
-/// Moves the selection on the open full-screen page.
-pub(crate) fn move_selection(state: &mut State, direction: Arrow) {
-    let switches = switch_count(state);
-    if let Some(Overlay::Board(board)) = &mut state.over {
-        board.move_selection(direction, switches);
-    }
 }
 
 /// Lets the open full-screen page compute its results until it is time to draw the next frame.

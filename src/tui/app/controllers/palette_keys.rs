@@ -4,7 +4,7 @@ use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::Key;
 use crate::tui::overlays::palette;
-use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, Request};
+use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, PaletteRequest};
 
 /// Closes the search palette and performs the action of its result at index `place`.
 pub(crate) fn choose(state: &mut State, place: usize) {
@@ -55,10 +55,10 @@ pub fn find(state: &State, query: &str) -> Vec<Item> {
 pub(crate) fn handle_key(state: &mut State, key: Key) {
     let Some(Overlay::Palette(palette)) = &mut state.over else { return };
     match palette.handle_key(key) {
-        Request::Nothing => {}
-        Request::Close => state.close_overlay(),
-        Request::Choose(index) => choose(state, index),
-        Request::Search(query) => {
+        PaletteRequest::Nothing => {}
+        PaletteRequest::Close => state.close_overlay(),
+        PaletteRequest::Choose(index) => choose(state, index),
+        PaletteRequest::Search(query) => {
             let found = find(state, &query);
             if let Some(Overlay::Palette(palette)) = &mut state.over {
                 (palette.found, palette.selected) = (found, 0);

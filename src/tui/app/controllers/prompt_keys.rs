@@ -44,12 +44,14 @@ pub(crate) fn choose(state: &mut State, place: usize) {
     match state.over.take() {
         Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, place),
         Some(Overlay::Prompt(Prompt::Other { items, .. })) => {
-            let Some(lab) = state.shown_lab() else { return };
+            let Some(lab) = &mut state.lab else { return };
             let other =
                 items.get(place).and_then(|item| ComparisonView::begin(item, lab.session()));
             match other {
                 Some(other) => {
                     lab.other = Some(Box::new(other));
+                    // The slide comes back unchanged, so nothing is lost if its run goes on.
+                    lab.running |= state.show.is_some() && lab.is_stopped();
                     lab.note_comparison();
                 }
                 None => state.say("That comparison is no longer available."),

@@ -177,7 +177,6 @@ impl Keymap {
     /// `changes`, index of the key in that change, name of the action that already has the key).
     fn find_conflict(&self, changes: &[BindingOverride]) -> Option<(usize, usize, &'static str)> {
         let kept = self.bindings.iter().filter(|binding| is_unchanged(binding.command, changes));
-
         // A newer default is displaced instead, but only by a key that is accepted.
         let mut taken: Vec<Binding> = kept.filter(|it| !is_newer(it.command)).copied().collect();
         for (place, change) in changes.iter().enumerate() {
@@ -242,14 +241,15 @@ impl Keymap {
         self.bindings.iter().filter(move |binding| binding.key == key)
     }
 
-    /// Removes Ctrl and Alt from a character that has both, unless that combination is bound.
-    /// Windows reports the `AltGr` key so, which many layouts need for characters such as `[`.
-    pub(crate) fn without_alt_graph(&self, key: Key) -> Key {
-        let is_character = matches!(key.code, Code::Char(_));
-        if is_character && key.held.control && key.held.alt && !self.is_bound(key) {
-            return key.code.into();
+    /// Undoes what some terminals make of a key, unless that combination is bound.
+    pub(crate) fn as_meant(&self, key: Key) -> Key {
+        match (key.code, key.held) {
+            _ if self.is_bound(key) => key,
+            (Code::Char('h'), Modifiers::CONTROL) => Code::Backspace.into(),
+            // Windows reports AltGr so, which many layouts need for characters such as `[`.
+            (Code::Char(_), Modifiers { control: true, alt: true, .. }) => key.code.into(),
+            _ => key,
         }
-        key
     }
 
     /// Returns the digit on the same physical key as the character `written`, such as `2` for `é`

@@ -7,6 +7,7 @@ use crate::causes::{Exhibit, Line};
 use crate::lab::trace_queries::exchanges::Exchange;
 use crate::lessons::story::picture::Chart;
 use crate::sim::{Address, Instant, Span};
+use crate::tui::input::command::PAGES;
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::Diagram;
 use crate::tui::overview::summary::RunSummary;
@@ -25,7 +26,12 @@ const NOTES_WIDTH: u16 = 22;
 /// The load chart starts this long before its sentence's moment, to show what was normal.
 const LOAD_BEFORE: Span = Span::secs(5);
 
-fn messages(diagram: &Diagram, area: Rect, canvas: &mut Canvas<'_>) {
+fn messages(
+    diagram: &Diagram,
+    (scroll, keys): (isize, [String; 2]),
+    area: Rect,
+    canvas: &mut Canvas<'_>,
+) {
     let Diagram { entries, pointed, history, standings } = diagram;
     let at = Rect { x: area.x + MARGIN, width: area.width.saturating_sub(MARGIN), ..area };
     let wanted = [&entries[*pointed]].into_iter().chain(entries).flat_map(Exchange::members);
@@ -33,14 +39,15 @@ fn messages(diagram: &Diagram, area: Rect, canvas: &mut Canvas<'_>) {
     let look = |index: usize| {
         (if index == *pointed { Emphasis::Selected } else { Emphasis::Past }, Spacing::Usual)
     };
-    let chart = message_chart::Chart::new(
-        message_chart::Chart::members(wanted, at.width),
+    let mut chart = message_chart::Chart::new(
+        message_chart::Chart::members(wanted, at.width, canvas.theme),
         entries,
         lifeline,
         look,
     );
+    chart.sequence.scroll_keys = keys;
     let focus = chart.row_of(*pointed);
-    let options = Options { focus, margins: [0, NOTES_WIDTH], ..Options::default() };
+    let options = Options { focus, scroll, margins: [0, NOTES_WIDTH], ..Options::default() };
     let drawing = chart.draw(history, options, at, canvas);
     if let Some((_, row)) = drawing.rows.iter().find(|(row, _)| Some(*row) == focus) {
         canvas.put(area.x + 1, row.y, "──►", StyleRole::Accent);
@@ -115,7 +122,15 @@ pub(super) fn draw(
         return;
     }
     if let Some(diagram) = diagram {
-        return messages(diagram, area, &mut Canvas { buf, theme: context.theme, area });
+        // In a talk, the paging keys belong to the remote.
+        let keys = PAGES
+            .map(|it| context.presenter.map_or(context.hints().name(it), |_| "wheel".to_owned()));
+        return messages(
+            diagram,
+            (lab.why.cursor.scroll, keys),
+            area,
+            &mut Canvas { buf, theme: context.theme, area },
+        );
     }
     if let Some((x, y)) = chart(context, lab, line, Rect { height: area.height - 1, ..area }, buf) {
         Canvas { buf, theme: context.theme, area }.glyph(x, y, '▲', StyleRole::Accent);

@@ -38,24 +38,10 @@ fn progress(lab: &Lab) -> Option<String> {
     Some(format!("{task}: rerun {done} of {of}"))
 }
 
-/// Returns the area of the content, and that between the question and the keys.
-fn areas(screen: Rect) -> (Rect, Rect) {
-    let width = screen.width.saturating_sub(2).min(WIDTH_MAX);
-    let page = Rect { x: screen.x + (screen.width - width) / 2, width, ..screen };
-    (page, Rect { y: page.y + 2, height: page.height.saturating_sub(3), ..page })
-}
-
-/// Returns how many rows of the counts and times do not fit.
-pub(crate) fn hidden_rows(context: &Context<'_>) -> usize {
-    let (_, body) = areas(Rect::new(0, 0, context.size.0, context.size.1));
-    let rows = context.lab.map_or(0, |lab| details::rows(context, lab, body.width.into()).len());
-    rows.saturating_sub(body.height.saturating_sub(1).into())
-}
-
 fn draw_details(context: &Context<'_>, lab: &Lab, body: Rect, canvas: &mut Canvas<'_>) {
     let rows: Vec<Spans> =
         details::rows(context, lab, body.width.into()).into_iter().map(|it| vec![it]).collect();
-    let first = lab.why.cursor.details.unwrap_or(0);
+    let first = lab.why.cursor.scroll.max(0) as usize;
     scroll::draw(&rows, (first, &context.hints().hint(&UP_DOWN)), body, canvas);
 }
 
@@ -127,7 +113,9 @@ pub(crate) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    let ((page, body), explained) = (areas(area), lab.explanation());
+    let (width, explained) = (area.width.saturating_sub(2).min(WIDTH_MAX), lab.explanation());
+    let page = Rect { x: area.x + (area.width - width) / 2, width, ..area };
+    let body = Rect { y: page.y + 2, height: page.height.saturating_sub(3), ..page };
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
     let question = explained.map_or("What has the fault done?", |it| &it.brief.question);
     let end = canvas.put(page.x, page.y, question, StyleRole::Title) + 2;
@@ -145,7 +133,7 @@ pub(crate) fn draw(
     }
     Footer::of(context).draw(context, page, canvas.buf, drawn);
     canvas.area = body;
-    let Some(explained) = explained.filter(|_| lab.why.cursor.details.is_none()) else {
+    let Some(explained) = explained.filter(|_| !lab.why.cursor.shows_details) else {
         if lab.jump.is_some() {
             canvas.put(body.x, body.y, "Playing on, to see what it does.", StyleRole::Muted);
             return;

@@ -16,7 +16,8 @@ fn start(text: &str) -> Session {
 /// Returns the number of late messages.
 fn check(session: &Session, what: &str) -> usize {
     let exchanges = exchanges::read(session);
-    let members = Chart::members(exchanges.iter().flat_map(Exchange::members), 200);
+    let members =
+        Chart::members(exchanges.iter().flat_map(Exchange::members), 200, &Theme::default());
     let look = |_| (Emphasis::Past, Spacing::Usual);
     let chart = Chart::new(members, &exchanges, |who| Lifeline::named(who.to_string()), look);
     let (mut crashed, mut tracks) = (BTreeSet::new(), BTreeSet::new());

@@ -126,6 +126,7 @@ pub(super) fn read(
         Line::Blank(after) => Row::new(after.0, 0, Shape::Blank, String::new()),
     };
     Sequence {
+        scroll_keys: Default::default(),
         lifelines: columns.lifelines.iter().map(lifeline).collect(),
         rows: lines.iter().map(row).collect(),
         // The captions spell out what the arrows abbreviate.

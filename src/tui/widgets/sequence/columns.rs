@@ -2,13 +2,15 @@
 
 use ratatui::layout::Rect;
 
-use super::{HEADING_ROWS, Lifeline, Options, joined, width};
+use super::{HEADING_ROWS, Lifeline, Options, Sequence, Shape, joined, width};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
 const PITCH_MIN: u16 = 4;
 /// The distance between lifelines at which most labels fit. Margins get only what is left then.
 const PITCH_USUAL: u16 = 19;
+/// The distance at which a short label, such as `heartbeat`, still fits.
+const PITCH_TIGHT: u16 = 11;
 pub(super) const PITCH_MAX: u16 = 32;
 const PITCH_FILLING: u16 = 52;
 /// The distance between two lifelines that exchange no messages.
@@ -53,15 +55,19 @@ fn centred(x: u16, wide: u16, area: Rect) -> u16 {
 
 impl Columns {
     /// Returns `None` if the lifelines do not fit.
-    pub fn new(lifelines: &[Lifeline], options: Options, area: Rect) -> Option<Columns> {
+    pub fn new(sequence: &Sequence, options: Options, canvas: &Canvas<'_>) -> Option<Columns> {
+        let (lifelines, area) = (&sequence.lifelines, canvas.area);
+        let close = lifelines.windows(2).filter(|it| it[0].is_near_next).flatten();
+        let pitch_near =
+            close.map(|it| width(&it.name, canvas).min(40) + 1).fold(PITCH_NEAR, u16::max);
         let near = lifelines.iter().filter(|it| it.is_near_next).count().min(100) as u16;
         let (first, count) =
             (lifelines.first()?, (lifelines.len().min(1_000) as u16).saturating_sub(near).max(1));
-        let room = area.width.saturating_sub(near * PITCH_NEAR);
+        let room = area.width.saturating_sub(near * pitch_near);
         let overhang = (room / (2 * count))
             .clamp(2, if options.has_captions { OVERHANG_NARROW } else { OVERHANG_MAX });
         let is_bare = first.role.is_empty() && first.epoch.is_none();
-        let half_name = first.name.len().min(40) as u16 / 2;
+        let half_name = width(&first.name, canvas).min(40) / 2;
         let mut sides = [if is_bare { half_name.clamp(1, overhang) } else { overhang }, overhang];
         let gaps = (count - 1).max(1);
         let mut spare = room.saturating_sub(sides[0] + sides[1] + 1 + gaps * PITCH_USUAL);
@@ -70,13 +76,27 @@ impl Columns {
             sides[side] += more;
             spare -= more;
         }
+        // A note of the last lifeline that fits on neither side would cover its neighbour.
+        let notes = sequence
+            .rows
+            .iter()
+            .filter(|it| it.from + 1 == lifelines.len() && matches!(it.shape, Shape::Note(..)));
+        let note = notes.map(|it| width(&it.text, canvas) + 1).max().unwrap_or(0);
+        let pitch_with = |right: u16| room.saturating_sub(sides[0] + right + 1) / gaps;
+        if options.fills
+            && note > sides[1]
+            && note + 2 > pitch_with(sides[1])
+            && pitch_with(note) >= PITCH_TIGHT
+        {
+            sides[1] = note;
+        }
         let between = room.saturating_sub(sides[0] + sides[1] + 1);
         let pitch = (between / gaps).min(if options.fills { PITCH_FILLING } else { PITCH_MAX });
         if options.fills {
             sides[0] += (between - pitch * gaps) / 2;
         }
         let step = |x: &mut u16, it: &Lifeline| {
-            let gap = if it.is_near_next { PITCH_NEAR } else { pitch };
+            let gap = if it.is_near_next { pitch_near } else { pitch };
             Some(std::mem::replace(x, x.saturating_add(gap)))
         };
         let xs = lifelines.iter().scan(area.x + sides[0], step).collect();

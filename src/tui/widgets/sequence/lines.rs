@@ -20,13 +20,13 @@ pub(super) struct Line {
 
 pub(super) struct Lines {
     pub rows: Vec<Line>,
-    /// The lines that stand for hidden rows, each with their number and what it calls them.
-    pub hidden: Vec<(u16, usize, &'static str)>,
+    /// The lines that stand for hidden rows, each with its text.
+    pub hidden: Vec<(u16, String)>,
     pub ys: Range<u16>,
 }
 
 /// Returns as many rows as fit. They end with the last, or else a little after `focus`.
-fn window(heights: &[usize], focus: Option<usize>, room: usize) -> Range<usize> {
+fn window(heights: &[usize], Options { focus, scroll, .. }: Options, room: usize) -> Range<usize> {
     let start = |end: usize| {
         let mut used = 0;
         let fits = |height: &&usize| {
@@ -36,10 +36,12 @@ fn window(heights: &[usize], focus: Option<usize>, room: usize) -> Range<usize> 
         end - heights[..end].iter().rev().take_while(fits).count()
     };
     let focus = focus.filter(|focus| *focus < start(heights.len()));
-    let Some(focus) = focus else { return start(heights.len())..heights.len() };
-    let ends = focus + 1..=heights.len();
-    let is_early = |end: &usize| start(*end) <= focus.saturating_sub(room / 2);
-    let end = ends.take_while(is_early).last().unwrap_or(focus + 1);
+    let end = focus.map_or(heights.len(), |focus| {
+        let is_early = |end: &usize| start(*end) <= focus.saturating_sub(room / 2);
+        (focus + 1..=heights.len()).take_while(is_early).last().unwrap_or(focus + 1)
+    });
+    let first_page = (0..=end).take_while(|end| start(*end) == 0).last().unwrap_or(0);
+    let end = end.saturating_add_signed(scroll).clamp(first_page, heights.len());
     start(end)..end
 }
 
@@ -59,7 +61,7 @@ impl Lines {
             _ => 1,
         };
         let heights: Vec<usize> = (0..rows.len()).map(height).collect();
-        let mut shown = window(&heights, options.focus, ys.len());
+        let mut shown = window(&heights, options, ys.len());
         let counts = options.counts_hidden && ys.len() >= COUNTS_FROM;
         let hints = |shown: &Range<usize>| {
             [shown.start > 0, shown.end < rows.len()].map(|is_cut| is_cut && counts)
@@ -67,7 +69,7 @@ impl Lines {
         // Making room for one count can hide rows at the other end.
         for _ in 0..2 {
             let taken = hints(&shown).into_iter().filter(|it| *it).count();
-            shown = window(&heights, options.focus, ys.len() - taken);
+            shown = window(&heights, options, ys.len() - taken);
         }
         // A note cannot share the line of a hidden row.
         shown.start += heights[shown.clone()].iter().take_while(|it| **it == 0).count();
@@ -94,8 +96,16 @@ impl Lines {
             }
             lines.push(Line { index, y: next - 1, place: places[index] });
         }
-        let above = has_above.then_some((ys.start, shown.start, "earlier"));
-        let below = has_below.then_some((ys.end - 1, rows.len() - shown.end, "later"));
+        let hint = |count: usize, word: &str, key: &str| {
+            if key.is_empty() {
+                format!("{count} {word}")
+            } else {
+                format!("{count} {word} ({key})")
+            }
+        };
+        let [up, down] = &painter.sequence.scroll_keys;
+        let above = has_above.then(|| (ys.start, hint(shown.start, "earlier", up)));
+        let below = has_below.then(|| (ys.end - 1, hint(rows.len() - shown.end, "later", down)));
         Lines { rows: lines, hidden: above.into_iter().chain(below).collect(), ys }
     }
 

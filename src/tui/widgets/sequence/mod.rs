@@ -158,12 +158,16 @@ pub(crate) struct Sequence {
     pub rows: Vec<Row>,
     /// Explains the abbreviations of `Row::compact`.
     pub legend: String,
+    /// The keys that show earlier and later rows, if any do.
+    pub scroll_keys: [String; 2],
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Options {
     /// The row that must be visible. Without one, the last rows are shown.
     pub focus: Option<usize>,
+    /// The rows by which the user has scrolled away from there.
+    pub scroll: isize,
     /// The number of rows for which room is kept, so that nothing moves as they appear.
     pub rows_expected: usize,
     /// The part of its way that the last row's message has covered, in percent.
@@ -182,6 +186,7 @@ impl Default for Options {
     fn default() -> Options {
         Options {
             focus: None,
+            scroll: 0,
             rows_expected: 0,
             percent: 100,
             margins: [0, 0],
@@ -232,7 +237,7 @@ impl Sequence {
     ) -> Drawing {
         let area = area.intersection(canvas.area);
         let canvas = &mut Canvas { buf: canvas.buf, theme: canvas.theme, area };
-        let Some(columns) = Columns::new(&self.lifelines, options, area) else {
+        let Some(columns) = Columns::new(self, options, canvas) else {
             return Drawing { overflows: true, ..Drawing::default() };
         };
         let names = columns.draw_headings(&self.lifelines, canvas);
@@ -375,8 +380,7 @@ impl Painter<'_, '_> {
     /// Counts the hidden rows, and writes the legend on such a line or beneath the last row.
     fn draw_hints(&mut self, lines: &Lines) {
         let legend = if self.is_compact() { &self.sequence.legend } else { "" };
-        let mut hints: Vec<(u16, String)> =
-            lines.hidden.iter().map(|(y, count, word)| (*y, format!("{count} {word}"))).collect();
+        let mut hints = lines.hidden.clone();
         let last = lines.ys.end - 1;
         if hints.is_empty() && lines.rows.last().is_none_or(|line| line.y < last) {
             hints.push((last, String::new()));

@@ -24,10 +24,8 @@ pub(crate) use grid::Seat;
 use ground::Ground;
 use ratatui::layout::{Rect, Size};
 pub(crate) use traffic::{ARROW_MARK, Fate, Ink, LIE_MARK, Loss, Packet, mark};
-use unicode_width::UnicodeWidthStr;
 
 use super::canvas::Canvas;
-use super::theme::StyleRole;
 
 /// The height and the width below which a stage leaves out what it can do without.
 pub(crate) const LOW_BELOW: u16 = 15;

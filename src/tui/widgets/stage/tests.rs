@@ -7,7 +7,7 @@ use ratatui::layout::{Position, Rect, Size};
 
 use super::*;
 use crate::sim::rng::mix;
-use crate::tui::widgets::theme::Theme;
+use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The areas of a ring, each with the size of its cards.
 const RINGS: [((u16, u16), Size); 4] = [

@@ -1,0 +1,350 @@
+//! Reads the keys that each screen offers off that screen, and tries them all.
+
+use faultlab::lab::{Replay, Session};
+use faultlab::sim::{EventKind, ProcessState};
+use faultlab::tui::State;
+use faultlab::tui::app::state::Overlay;
+use faultlab::tui::app::{self, draw};
+use faultlab::tui::input::keymap::parse;
+use faultlab::tui::input::{Event, Mouse};
+use faultlab::tui::overlays::modal_prompts::Prompt;
+use faultlab::tui::widgets::theme::StyleRole;
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+use ratatui::style::Modifier;
+
+use super::common_keys::{EXAM, SCREENS, open, play, settle};
+use super::home_and_taxonomy::{press, screen, shows};
+use crate::share::share;
+
+/// The lab as opened from elsewhere, and manual mode.
+const LABS: [(&str, &str, &str); 11] = [
+    ("", "enter space 1 .", "heal"),
+    ("", "enter m W .", "deliver"),
+    ("", "enter m W . d", "Inspector"),
+    ("paxos-adopts", ". . .", "play the next line"),
+    ("talk/blocking", "to Blocked F", "back to the talk"),
+    ("talk/blocking", "to Blocked F m space", "back to the talk"),
+    ("older talk", "pagedown pagedown pagedown F", "back to the talk"),
+    ("lesson dead-or-silent", "enter enter F", "timers are stopped"),
+    ("lesson silence-five", "x x enter F 1 space", "back to the lesson"),
+    ("facebook-2021", "] F", "service levels"),
+    ("facebook-2021", "] F . m", "timers are stopped"),
+];
+
+const OTHERS: [(&str, &str, &str); 6] = [
+    ("", "down", "a live cluster to break"),
+    ("", "enter space 1 r", "save the run"),
+    ("facebook-2021", "] ] ] ] ] ] ] ] ]", "w why"),
+    ("older talk", "", "PgDn next"),
+    ("talk/blocking", "to Blocked pageup", "count votes"),
+    ("talk/blocking", "to Blocked F = enter space", "= change"),
+];
+
+/// Like `open`. Keys that begin with `to` first go to the slide with the headline that follows.
+fn visit(what: &str, keys: &str) -> State {
+    let Some((headline, keys)) = keys.strip_prefix("to ").and_then(|it| it.split_once(' ')) else {
+        return open(what, keys);
+    };
+    let mut state = open(what, "");
+    state.options.reduced_motion = true;
+    let is_there = |_| {
+        play(&mut state, "pagedown");
+        let stop = state.show.as_ref().expect("a talk").stop;
+        app::talk_rehearsal::look(&state, stop).verdict.eq_ignore_ascii_case(headline)
+    };
+    assert!((0..40).any(is_there), "{headline}");
+    play(&mut state, keys);
+    state
+}
+
+fn frame(state: &mut State) -> Buffer {
+    let mut buf = Buffer::empty(Rect::new(0, 0, state.size.0, state.size.1));
+    state.drawn = draw::draw(state, buf.area, &mut buf);
+    buf
+}
+
+/// All that a key can change, apart from the message that refuses it.
+fn outcome(state: &mut State) -> (Buffer, String) {
+    settle(state);
+    state.toast = None;
+    let run = state.lab.as_ref().map(|it| (it.pace, it.aim, it.session().position()));
+    (frame(state), format!("{run:?} {} {}", state.quit, state.is_busy()))
+}
+
+/// Lists the hints in a row by their keys, which are bold, each with its first cell.
+fn hints(state: &mut State, rows: impl Iterator<Item = u16>) -> Vec<(String, Position)> {
+    let (buf, mut found) = (frame(state), Vec::new());
+    let ink = state.theme.ink(StyleRole::Title);
+    for y in rows {
+        let is_key = |x: &u16| {
+            buf[(*x, y)].modifier.contains(Modifier::BOLD)
+                && ink.fg.is_none_or(|it| it == buf[(*x, y)].fg)
+        };
+        let xs: Vec<u16> = (0..buf.area.width).filter(is_key).collect();
+        for run in xs.chunk_by(|a, b| a + 1 == *b) {
+            let text: String = run.iter().map(|x| buf[(*x, y)].symbol()).collect();
+            found.push((text.trim().to_owned(), Position::new(run[0], y)));
+        }
+    }
+    found
+        .retain(|(text, _)| !text.is_empty() && keys_of(text).iter().all(|it| parse(it).is_some()));
+    found
+}
+
+/// Splits a hint such as `1-9`, `↑↓` or `[/]` into its keys.
+fn keys_of(hint: &str) -> Vec<String> {
+    match hint.chars().collect::<Vec<_>>()[..] {
+        [first @ '0'..='9', '-', last] => (first..=last).map(String::from).collect(),
+        _ if !hint.is_ascii() && !hint.contains(' ') => hint.chars().map(String::from).collect(),
+        _ => hint.split([' ', '/']).map(String::from).collect(),
+    }
+}
+
+fn footer(state: &mut State) -> Vec<(String, Position)> {
+    let text = screen(state);
+    let end = text.trim_end().lines().count() as u16;
+    let rows = if text.contains("timers are stopped") || text.contains("PROBE") { 2 } else { 1 };
+    hints(state, end - rows..end)
+}
+
+fn help(state: &mut State) -> Vec<(String, Position)> {
+    let text = play(state, "?");
+    let row = |word| text.lines().position(|it| it.contains(word)).map(|it| it as u16);
+    let (top, end) =
+        (row("Help and keys").expect("it opens"), row("│ Terms").or(row("┘")).expect("it ends"));
+    let edge = text
+        .lines()
+        .nth(top.into())
+        .and_then(|it| it.chars().position(|c| c == '┌'))
+        .expect("a box") as u16;
+    let mut found = hints(state, top + 1..end);
+    found.retain(|(_, at)| {
+        at.x == edge + 2 || text.contains("This run") && at.x > edge && at.x < state.size.0 - edge
+    });
+    found
+}
+
+/// Returns whether a key that changes nothing has still done what it says.
+fn is_harmless(hint: &str, shown: &str, said: Option<&str>) -> bool {
+    match said {
+        // Backspace keeps its place on a first step too.
+        Some(text) if hint == "Backspace" => {
+            text.contains("the start") || text.contains("no diagnosis")
+        }
+        Some(text) => {
+            text.starts_with("Hint ")
+                || text.contains("faultlab oncall")
+                || text.starts_with("Restarted")
+        }
+        // There is nothing to scroll, to replay or to return from.
+        None if ["↑↓", "PageUp/PageDown", "[/]"].contains(&hint) => {
+            !shown.contains("more below") && !shown.contains(" earlier (")
+        }
+        None => {
+            ["r", "F5"].contains(&hint) && !shown.contains("back to the talk")
+                || shown.contains("the cause: a defect")
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_key_of_the_footer_and_the_help_works_and_the_footer_can_be_clicked() {
+    let mut wrong = Vec::new();
+    for (what, keys, text) in share(SCREENS.into_iter().chain(LABS).chain(OTHERS)) {
+        let fresh = || {
+            let mut state = visit(what, keys);
+            state.size = (160, 48);
+            state
+        };
+        let mut state = fresh();
+        let (shown, clickable) = (shows(&mut state, [text]), footer(&mut state));
+        let is_prompt = matches!(state.over, Some(Overlay::Prompt(_)));
+        let mut all =
+            [clickable.clone(), if is_prompt { Vec::new() } else { help(&mut state) }].concat();
+        assert!(
+            clickable.len() >= 3 && (is_prompt || all.len() >= clickable.len() + 5),
+            "{all:?}\n{shown}"
+        );
+        all.sort_by_key(|it| it.0.clone());
+        all.dedup_by_key(|it| it.0.clone());
+        for (hint, at) in all {
+            let tried = keys_of(&hint).into_iter().map(|key| {
+                let mut state = fresh();
+                let before = outcome(&mut state);
+                press(&mut state, &key);
+                let said = state.toast.as_ref().map(|it| it.text.clone());
+                let after = outcome(&mut state);
+                (after != before || is_harmless(&hint, &shown, said.as_deref()), said, after)
+            });
+            let tried: Vec<_> = tried.collect();
+            // Of two directions, one may be at its end.
+            let working = tried.iter().filter(|it| it.0).count();
+            if working < if hint.starts_with('1') { tried.len() } else { 1 } {
+                wrong.push(format!("{what} {keys}: {hint} does nothing: {:?}", tried[0].1));
+            }
+            // Each sitting of the exam has other questions.
+            if clickable.contains(&(hint.clone(), at)) && what != EXAM {
+                let mut state = fresh();
+                frame(&mut state);
+                app::input(&mut state, Event::Mouse(Mouse::Press, at));
+                if outcome(&mut state) != tried[0].2 {
+                    wrong.push(format!("{what} {keys}: a click is not {hint}"));
+                }
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+fn comparisons(state: &mut State) -> Vec<String> {
+    play(state, "=");
+    let Some(Overlay::Prompt(Prompt::Other { items, .. })) = &state.over else {
+        panic!("{}", screen(state))
+    };
+    items.iter().map(ToString::to_string).collect()
+}
+
+fn run_for(state: &mut State, frames: usize) {
+    for _ in 0..frames {
+        app::tick(state, 100_000, &mut || false);
+    }
+}
+
+fn other_run(state: &State) -> Option<&Session> {
+    Some(&state.lab.as_ref()?.other.as_ref()?.twin.session)
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_comparison_opens_and_runs() {
+    for (what, keys, _) in share(LABS) {
+        for (row, name) in comparisons(&mut visit(what, keys)).iter().enumerate() {
+            let mut state = visit(what, keys);
+            play(&mut state, &format!("= {} enter", "down ".repeat(row)));
+            if state.lab.as_ref().is_some_and(|it| !it.running) {
+                press(&mut state, "space");
+            }
+            let [early, late] = [0, 1].map(|_| {
+                run_for(&mut state, 15);
+                other_run(&state).map(Session::clock)
+            });
+            assert!(
+                early.is_some() && early < late,
+                "{what} {keys}, {name}:\n{}",
+                screen(&mut state)
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_slide_is_compared_with_another_protocol_under_the_same_faults() {
+    for (talk, keys, other, property) in [
+        ("talk/blocking", "to Blocked F", "with three-phase commit", "non-blocking"),
+        ("talk/assumptions", "to Unsafe F", "with PBFT", "state machine safety"),
+    ] {
+        let mut state = visit(talk, keys);
+        let row = comparisons(&mut state).iter().position(|it| it == other).expect(other);
+        play(&mut state, &format!("{} enter + + + +", "down ".repeat(row)));
+        run_for(&mut state, 80);
+        let runs =
+            [state.lab.as_ref().expect("a run").session(), other_run(&state).expect("it is open")];
+        let [own, others] =
+            runs.map(|run| run.faults().into_iter().map(|it| it.0.spec).collect::<Vec<_>>());
+        assert!(!own.is_empty() && own.len() == others.len(), "{own:?} {others:?}");
+        let found =
+            runs.map(|run| run.active_findings().iter().map(|it| it.property).collect::<Vec<_>>());
+        assert!(found[0].contains(&property) && !found[1].contains(&property), "{found:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_crashed_node_restarts_with_or_without_its_disk() {
+    for (what, keys) in [("talk/blocking", "to Blocked F left"), ("", "enter space 1 g 2 s enter")]
+    {
+        for (letter, forgets) in [("w", true), ("k", false)] {
+            let mut state = visit(what, keys);
+            let lab = state.lab.as_mut().expect("a run");
+            let down = lab
+                .scene
+                .nodes
+                .iter()
+                .position(|it| it.life == ProcessState::Down)
+                .expect("a crash");
+            lab.select(faultlab::tui::Selection::Member(lab.scene.nodes[down].address));
+            play(&mut state, &format!("2 {letter}"));
+            let lab = state.lab.as_ref().expect("a run");
+            assert_eq!(lab.scene.nodes[down].life, ProcessState::Up);
+            let lost = lab
+                .session()
+                .newest_records()
+                .any(|it| matches!(it.what, EventKind::Forgot { .. }));
+            assert_eq!(lost, forgets, "{what}");
+            let replay =
+                Replay::from_token(&Replay::of(lab.session()).to_token()).and_then(|it| it.open());
+            assert_eq!(replay.expect("it replays").digest(), lab.session().digest());
+            // Only a coordinator that has its disk knows its decision.
+            if !what.is_empty() {
+                assert_eq!(screen(&mut state).contains("Commit n1 →"), !forgets);
+            }
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn manual_mode_belongs_to_the_lab_and_leads_back_to_the_story() {
+    let mut state = open("facebook-2021", "] ]");
+    let story = play(&mut state, "");
+    assert_eq!(play(&mut state, "m"), story);
+    let manual = play(&mut state, "F m");
+    let names = manual.lines().nth(3).expect("the headings");
+    assert!(
+        names.split_whitespace().all(|it| it.matches('.').count() <= 1 && it.len() < 20),
+        "{manual}"
+    );
+    assert_eq!(play(&mut state, "esc"), story);
+    assert!(play(&mut open("", "enter m"), "t").contains("Tolerance table"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_wheel_scrolls_and_stops_at_the_end() {
+    let script = ". ".repeat(40);
+    for (what, keys, hint) in [
+        ("", "G", "more below"),
+        ("", "enter space ?", "more below"),
+        ("", "enter space =", "more below"),
+        ("facebook-2021", "space d", "more below"),
+        ("oncall-8101", "1 enter d", "more below"),
+        ("paxos-adopts", &script, " earlier (PageUp)"),
+        ("talk/assumptions", "to Unsafe F", " earlier ([)"),
+    ] {
+        let mut state = visit(what, keys);
+        state.size = (80, if hint.contains("earlier") { 32 } else { 24 });
+        shows(&mut state, [hint]);
+        let mut ways = [Mouse::ScrollDown, Mouse::ScrollUp];
+        ways.rotate_left(hint.contains("earlier").into());
+        let mut turn = |way, notches| {
+            for _ in 0..notches {
+                app::input(&mut state, Event::Mouse(way, Position::new(20, 10)));
+            }
+            frame(&mut state)
+        };
+        assert!(turn(ways[0], 0) != turn(ways[0], 1), "{what} {keys}");
+        assert!(turn(ways[0], 60) != turn(ways[1], 1), "{what} {keys}");
+    }
+}
+
+#[test]
+fn control_h_is_backspace_unless_it_is_bound() {
+    let mut state = open("", "");
+    let home = play(&mut state, "");
+    assert_eq!(play(&mut state, "T ctrl-h"), home);
+    state.keymap.change("keys.ron", r#"{ "help": ["ctrl-h"] }"#).expect("it is free");
+    assert!(play(&mut state, "ctrl-h").contains("Help and keys"));
+}
