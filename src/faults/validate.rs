@@ -53,10 +53,8 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
         | FaultSpec::EarlyAnswer { node }
         | FaultSpec::FrozenDisk { node }
         | FaultSpec::Kill { node, down: None }
+        | FaultSpec::CrashRecovery { node, disk: CrashDurability::Wiped, down: Span::ZERO }
         | FaultSpec::FullDisk { node } => check_target("node", node, nodes),
-        FaultSpec::CrashRecovery { node, disk: CrashDurability::Wiped, down: Span::ZERO } => {
-            check_target("node", node, nodes)
-        }
         FaultSpec::CrashRecovery { node, down, .. }
         | FaultSpec::Kill { node, down: Some(down) } => {
             check_target("node", node, nodes)?;

@@ -235,7 +235,7 @@ pub(super) fn errors(name: &str, surprises: &[Surprise], seed: u64) -> Vec<Strin
             Surprise::Error(text) => errors.push(text.clone()),
             Surprise::Idle(line) => match idle_lines::source_of(line, name) {
                 Some(text) if idle_lines::is_saved(&line.problem, &text) => {
-                    print_error(&line.problem.clone().warning(name, &text))
+                    print_error(&line.problem.clone().warning(name, &text));
                 }
                 source => {
                     source.inspect(|text| print_error(&line.problem.clone().report(name, text)));

@@ -91,11 +91,11 @@ fn draw_front(
         }
         Front::Explanation(lab) => explanation::draw(context, lab, area, buf, drawn),
         Front::Exercise(lab, lesson) => {
-            _ = lesson::screen::draw(context, lab, lesson, area, buf, drawn)
+            _ = lesson::screen::draw(context, lab, lesson, area, buf, drawn);
         }
         Front::Manual(lab) => manual::draw(context, lab, area, buf, drawn),
         Front::Slide(..) if slide::shown(context).is_some() => {
-            _ = slide::draw(context, area, buf, drawn)
+            _ = slide::draw(context, area, buf, drawn);
         }
         // A title, the votes and the steps of an older talk are drawn by the run's own screen.
         Front::Slide(lab, _) | Front::Incident(lab) | Front::Lab(lab) => {

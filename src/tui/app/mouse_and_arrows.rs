@@ -28,7 +28,7 @@ pub(crate) fn handle_mouse(state: &mut State, does: Mouse, at: Position) -> bool
             seek_to(state, at);
         }
         Mouse::ScrollUp | Mouse::ScrollDown => {
-            wheel(state, pane_at(state, at), does == Mouse::ScrollUp)
+            wheel(state, pane_at(state, at), does == Mouse::ScrollUp);
         }
     }
     true

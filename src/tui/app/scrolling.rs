@@ -30,16 +30,28 @@ pub(super) fn wheel(state: &mut State, pane: Option<Pane>, is_up: bool) {
         (Some(Overlay::Help(_)), _) => (0..WHEEL_ROWS).for_each(|_| perform(state, arrow)),
         (Some(Overlay::Share(_) | Overlay::Prompt(Prompt::Text { .. } | Prompt::Leave(_))), _) => {}
         (Some(Overlay::Palette(_) | Overlay::Glossary(_) | Overlay::Prompt(_)), _) => {
-            keys::handle(state, code.into())
+            keys::handle(state, code.into());
         }
         (_, Front::Incident(lab))
             if lab.incident.shown().is_some_and(|it| it.page == Page::Explanation) =>
         {
-            perform(state, PAGES[usize::from(!is_up)])
+            perform(state, PAGES[usize::from(!is_up)]);
         }
         (_, Front::Home | Front::Board(_) | Front::Incident(_)) => perform(state, arrow),
         (_, Front::Screen(_)) => _ = state.with_screen(|it, context| it.scroll_by(rows, context)),
-        (_, Front::Explanation(_) | Front::Manual(_)) => scroll_diagram(state, rows),
+        (_, Front::Manual(_)) => scroll_diagram(state, rows),
+        (_, Front::Explanation(lab)) => {
+            let before = lab.why.cursor.scroll;
+            scroll_diagram(state, rows);
+            // Beyond a sentence's evidence comes the next sentence.
+            if state
+                .lab
+                .as_ref()
+                .is_some_and(|it| it.why.cursor.scroll == before && it.explanation().is_some())
+            {
+                perform(state, arrow);
+            }
+        }
         (_, Front::Exercise(..) | Front::Slide(..) | Front::Lab(_)) => {
             if drive_lesson::scroll(state, rows) {
                 return;

@@ -40,7 +40,13 @@ fn selected(lab: &Lab) -> Option<usize> {
 fn draw_header(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
     let (scenario, director) = (lab.session().scenario(), lab.session().director());
     let mode = match director {
-        Some(it) if matches!(it.clock, Clock::RunningUntil(_)) => "timers are running",
+        Some(it) if matches!(it.clock, Clock::RunningUntil(_)) => {
+            if lab.running {
+                "timers are running"
+            } else {
+                "paused during a wait"
+            }
+        }
         Some(it) if it.is_manual => "manual: timers are stopped",
         _ if lab.is_quiet() && !lab.has_next_line() => "end of the script",
         _ => "timers are stopped",

@@ -64,7 +64,7 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
         return format!("The other run is catching up: {} of {}.", instant(there), instant(clock));
     }
     let events = styled_row::count(comparison.shared.events as usize, "event");
-    let Some(parting) = comparison.shared.parting.filter(|parting| parting.at < clock) else {
+    let Some(parting) = comparison.shared.parting.filter(|parting| parting.at <= clock) else {
         return format!("The runs are identical so far ({events}).");
     };
     let say = |session: &Session, id: Option<EventId>| {
@@ -86,7 +86,9 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
         Some(incident) => format!("{} UTC", incident.clock(parting.at)),
         None => instant(parting.at),
     };
-    format!("The runs diverge at {until}, after {events}. {then}")
+    let after =
+        if comparison.shared.events == 0 { String::new() } else { format!(", after {events}") };
+    format!("The runs diverge at {until}{after}. {then}")
 }
 
 /// Draws runs side by side over the whole area, with `text` as the caption.

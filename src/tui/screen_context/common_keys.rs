@@ -42,8 +42,15 @@ impl Context<'_> {
     pub fn common_offers(&self) -> Vec<Offer> {
         let own = self.offers();
         let offer = |(command, label): (Command, &'static str)| {
-            let is_in_lab = matches!((self.front, command), (Front::Lab(_), Command::OpenLab));
-            let label = if is_in_lab { "overview" } else { label };
+            let label = match (self.front, command) {
+                (Front::Lab(lab) | Front::Incident(lab), Command::OpenLab)
+                    if lab.guide.is_some() =>
+                {
+                    "lesson"
+                }
+                (Front::Lab(_), Command::OpenLab) => "overview",
+                _ => label,
+            };
             let said_by_screen = own.iter().find(|it| it.commands == [command]).map(|it| it.says);
             let says = self.describe(command).or(said_by_screen);
             says.map_or_else(|| Offer::of(command, label), |it| Offer::new(&[command], label, it))
@@ -63,6 +70,8 @@ impl Context<'_> {
             (Front::Exercise(_, lesson), Command::StepBack | Command::OpenLab) => {
                 lesson.offers(command)
             }
+            // The footer of the overview begins with the way back to the lesson.
+            (Front::Lab(lab), Command::OpenLab) if lab.guide.is_some() => lab.details,
             (Front::Lab(lab), Command::OpenLab) => !lab.shows_only_overview(),
             _ => true,
         }

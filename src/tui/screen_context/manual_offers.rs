@@ -7,7 +7,8 @@ use crate::tui::lab::Lab;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::Offer;
 
-pub(crate) const NO_MESSAGE: &str = "No message is in flight. Send a request, or fire a timeout.";
+pub(crate) const NO_MESSAGE: &str =
+    "No message is in flight. Send a request, fire a timeout, or let it run.";
 
 /// Lists the offers of the footer's first row, which depend on what is waiting.
 pub(crate) fn first_row(lab: &Lab) -> Vec<Offer> {

@@ -79,7 +79,8 @@ pub(super) fn open(what: &str, keys: &str) -> State {
         (_, Some(name)) => state.open(Start::Lesson(name.to_owned())),
         _ if what.is_empty() => {}
         _ if what == "older talk" => {
-            state.open(Start::Talk(Box::new(Presenter::new(String::new(), former_talk("silence")))))
+            state
+                .open(Start::Talk(Box::new(Presenter::new(String::new(), former_talk("silence")))));
         }
         _ if what == "review" => open_review(&mut state),
         _ if what == "last page" => finish_lesson(&mut state),

@@ -258,6 +258,7 @@ fn a_slide_is_compared_with_another_protocol_under_the_same_faults() {
         let found =
             runs.map(|run| run.active_findings().iter().map(|it| it.property).collect::<Vec<_>>());
         assert!(found[0].contains(&property) && !found[1].contains(&property), "{found:?}");
+        assert!(play(&mut state, "enter").contains("The runs diverge"));
     }
 }
 
@@ -321,6 +322,7 @@ fn the_wheel_scrolls_and_stops_at_the_end() {
         ("", "enter space =", "more below"),
         ("facebook-2021", "space d", "more below"),
         ("oncall-8101", "1 enter d", "more below"),
+        ("majority-crash", "space g 9 s enter w up up up", "Why did"),
         ("paxos-adopts", &script, " earlier (PageUp)"),
         ("talk/assumptions", "to Unsafe F", " earlier ([)"),
     ] {

@@ -37,7 +37,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
         }
         TalkAction::Vote => {}
         TalkAction::Results => {
-            show.show_votes(show.mode == TalkMode::Slide && show.votes().is_some())
+            show.show_votes(show.mode == TalkMode::Slide && show.votes().is_some());
         }
         TalkAction::Experiment => {
             show.mode = TalkMode::Experiment;
