@@ -7,7 +7,7 @@
 //! result, which with `--json` is a single object.
 //!
 //! To add a subcommand, create a file in `commands/` with its `Args` and `run`, then add it to
-//! `Command` and `dispatch`.
+//! `Command`, to `dispatch`, and to a list in `tests/interface/smoke.rs`.
 
 pub mod commands;
 mod configured_web_url;

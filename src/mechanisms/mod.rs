@@ -11,8 +11,7 @@
 //!
 //! Non-goals: claiming that a mechanism helps. To find out, turn it off and repeat the run.
 //!
-//! The lists in `catalogue` are released with their lengths. To add a mechanism, give it a file of its
-//! own, and list that in `MECHANISMS`.
+//! The lists in `catalogue` are released with their lengths. CONTRIBUTING.md says how to add a mechanism.
 
 pub mod catalogue;
 pub mod circuit_breaker;
