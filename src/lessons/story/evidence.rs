@@ -151,7 +151,7 @@ fn broken_pointers(phrase: &Phrase, picture: &Picture) -> Vec<(Problem, bool)> {
 /// Returns whether a claim holds only because its value is impossible. One that merely has the wrong
 /// case, as `!= Leader` has for a leader, is false.
 fn is_vacuous(claim: &Claim, picture: &Picture) -> bool {
-    let Some((_, wanted)) = claim.test() else { return false };
+    let Some((_, wanted)) = claim.test().filter(|it| !it.0.is_order()) else { return false };
     let differs =
         |shown: Option<_>| shown.is_some_and(|it: String| !it.eq_ignore_ascii_case(wanted));
     claim.holds(picture)

@@ -56,7 +56,7 @@ fn broken_pointers_and_impossible_values_are_errors() {
         ("[It](n1.state = down)", "never be `down`|`crashed`"),
         ("[It](n1.log = a)", "never be `a`"),
         ("[It](store.leader = n4)", "never be `n4`"),
-        ("[It](store.failed < -1)", "cannot be compared"),
+        ("[It](store.failed > -1)", "cannot be compared"),
         ("[It](store.failed < 2 s)", "cannot be compared"),
         ("[It](n2.timer < 150)", "cannot be compared"),
         ("[It](n1.disk)", "no `n1.disk`|`n1.role`"),
