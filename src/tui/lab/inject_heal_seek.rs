@@ -7,7 +7,7 @@
 use super::Lab;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::{Fault, FaultStatus, Kind, RunCommand, Seek, Session};
-use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, Span};
+use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, ProcessState, Span};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
 
@@ -117,7 +117,7 @@ impl Lab {
     }
 
     /// Carries out the second half of a crash-recovery fault whose node has crashed already, and says
-    /// so. Returns `None` for any other fault, or if that would restart other nodes too.
+    /// so. Returns `None` for any other fault, or if something else, such as a zone outage, keeps it down.
     pub(super) fn restart_crashed(&mut self, fault: &FaultSpec) -> Option<String> {
         let FaultSpec::CrashRecovery { node: Target::Node(node), disk, .. } = *fault else {
             return None;
@@ -136,8 +136,14 @@ impl Lab {
                 .collect()
         };
         // That crash has already decided the fate of the unsynced writes.
-        if self.guide.is_some() || disk == CrashDurability::UnsyncedLost || crashes(self).is_empty()
-        {
+        if self.guide.is_some() || disk == CrashDurability::UnsyncedLost {
+            return None;
+        }
+        let mut trial = self.session.clone();
+        for crash in crashes(self) {
+            trial.apply(RunCommand::Heal(crash));
+        }
+        if !self.is_down(node) || trial.scene().nodes[node.index()].life == ProcessState::Down {
             return None;
         }
         let (actions, is_wiped) = (self.manual.history.len(), disk == CrashDurability::Wiped);

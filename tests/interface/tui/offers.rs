@@ -350,3 +350,13 @@ fn control_h_is_backspace_unless_it_is_bound() {
     state.keymap.change("keys.ron", r#"{ "help": ["ctrl-h"] }"#).expect("it is free");
     assert!(play(&mut state, "ctrl-h").contains("Help and keys"));
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_node_is_not_restarted_while_its_zone_is_down() {
+    let mut state = open("", "enter space d");
+    play(&mut state, "left 1 7 7");
+    press(&mut state, "2 w");
+    shows(&mut state, ["has already crashed"]);
+    assert_eq!(state.lab.as_ref().map(|it| it.session().commands().len()), Some(2));
+}
