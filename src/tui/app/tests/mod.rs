@@ -292,6 +292,19 @@ fn explanations_of_default_keys_agree_with_the_assessment() {
     sweep(share(in_every_protocol(&default_variants())), 0, true);
 }
 
+/// The sweep above has this case in only one of its shares.
+#[test]
+#[ignore = "slow"]
+fn repeated_work_is_explained_as_an_error_without_a_failure() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("quorum-store-steady", 1, &mut tally);
+    assert!(run.inject(action::variants('3').next().expect("an omission"), 0));
+    run.watch(WAITS[0]);
+    run.check_why();
+    assert!(run.lab().chains[0].finding.is_repeated_work());
+    assert!(tally.broken.is_empty(), "{:#?}", tally.broken);
+}
+
 #[test]
 #[ignore = "slow"]
 fn every_fault_on_the_leader_is_assessed_truthfully() {

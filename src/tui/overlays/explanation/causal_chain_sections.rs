@@ -179,20 +179,20 @@ fn attempts(run: &Assessment<'_>) -> Option<String> {
 
 fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     let requests = &run.current.requests;
+    let earlier = run.failure_lanes().first().map(|it| text::class_title(it.what.class()));
+    let none = match (earlier, run.fault()) {
+        (None, _) => "none so far".to_owned(),
+        (Some(_), Some(it)) => format!("none since {}", it.fault.id),
+        (Some(_), None) => "none lately".to_owned(),
+    };
     if chain.is_some_and(|it| it.finding.is_repeated_work()) {
-        return (
-            "no client has noticed, but any side effect has happened twice".to_owned(),
-            Vec::new(),
-        );
+        return (format!("{none}, but any side effect has happened twice"), Vec::new());
     }
-    if let Some(earlier) = run.failure_lanes().first() {
-        let since =
-            run.fault().map_or_else(|| "lately".to_owned(), |it| format!("since {}", it.fault.id));
-        let class = text::class_title(earlier.what.class());
-        return (format!("none {since}. The earlier {class} is over"), Vec::new());
+    if let Some(class) = earlier {
+        return (format!("{none}. The earlier {class} is over"), Vec::new());
     }
     if !run.cluster.has_clients {
-        return ("none so far".to_owned(), vec![(None, "This run has no clients.".to_owned())]);
+        return (none, vec![(None, "This run has no clients.".to_owned())]);
     }
     if let Some(((_, waited), slo)) = requests.longest_wait.zip(requests.slo)
         && explain_pending_request::is_unusual(waited, slo)
@@ -202,7 +202,7 @@ fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
             format_over_bound(waited, slo),
             format_exact(slo)
         );
-        return ("none so far".to_owned(), vec![(None, text)]);
+        return (none, vec![(None, text)]);
     }
     let is_masked = match chain {
         Some(chain) => {
