@@ -72,13 +72,8 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
         EventKind::Synced { ticket } => {
             format!("{who}'s disk {} writes up to #{ticket}", tense.pick("has synced", "synced"))
         }
-        EventKind::Forgot { writes } => {
-            format!(
-                "{who}'s disk {} {}",
-                tense.pick("loses", "lost"),
-                format_count(*writes, "write")
-            )
-        }
+        // The count of a wiped disk leaves out what was written before the node last started.
+        EventKind::Forgot { .. } => format!("{who}'s disk {} data", tense.pick("loses", "lost")),
         EventKind::Corrupted { spot } => {
             format!("a bit {} {} {who}", tense.pick("flips", "flipped"), spot.words())
         }
