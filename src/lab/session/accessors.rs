@@ -10,6 +10,7 @@ use super::track_service_calls::CallMeter;
 use crate::lab::service_levels::{ObjectiveResult, Recorder, ServiceLevels};
 use crate::oracles::finding_facts::Evidence;
 use crate::oracles::{Finding, OracleSet, Signal, Verdict};
+use crate::protocols::mesh::WORK_TIMER;
 use crate::sim::collections::SmallMap;
 use crate::sim::names::Name;
 use crate::sim::state_views::RunningTimer;
@@ -35,6 +36,16 @@ impl Session {
     /// Lists a node's running timers in order of expiry.
     pub(crate) fn timers(&self, who: Address) -> Vec<RunningTimer> {
         self.current_snapshot().driver.world().timers(who)
+    }
+
+    /// Returns the running instance of a service that is the next to finish its own work on a
+    /// request, with the timer of that work.
+    pub(crate) fn next_work(&self, scene: &WorldSnapshot) -> Option<(Address, RunningTimer)> {
+        self.scenario.services()?;
+        let running = scene.nodes.iter().filter(|it| it.life == ProcessState::Up);
+        let work =
+            |who| Some((who, self.timers(who).into_iter().find(|it| it.name == WORK_TIMER)?));
+        running.filter_map(|it| work(it.address)).min_by_key(|(_, timer)| timer.due)
     }
 
     /// Returns the finished client requests of the current branch, including those that finish

@@ -99,6 +99,11 @@ impl ComparisonRun {
 }
 
 impl Shared {
+    /// Lists the nodes and clients whose events are not compared.
+    pub(crate) fn ignored(&self) -> &[Address] {
+        &self.ignored_addresses
+    }
+
     /// Compares the trace records that both runs have produced since the last call. Records at the
     /// current instant are left for later, since more of them may follow.
     fn compare_new_records(&mut self, runs: [&Session; 2]) {

@@ -8,6 +8,7 @@ use crate::lab::Names;
 use crate::lab::Session;
 use crate::lab::session::milestone::MilestoneEvent;
 use crate::oracles::display_names;
+use crate::protocols::mesh::WORK_TIMER;
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::names::Name;
 
@@ -233,7 +234,14 @@ fn alternatives(session: &Session, record: &Record, values: &ValueNames) -> Vec<
     let alone = || vec![format!("{}.", describe_alone(session, record, terms))];
     let Some(who) = trigger.who else { return alone() };
     let reacted = reacting(session, trigger, &effects, values);
+    let has_services = session.scenario().services().is_some();
     let opening = match &trigger.what {
+        EventKind::Fired { timer: WORK_TIMER } if has_services => {
+            Some(format!("{who} finishes its own work on a request"))
+        }
+        EventKind::Delivered { from, detail } if has_services && detail.asks().is_some() => {
+            Some(format!("{who} receives a request from {from}"))
+        }
         EventKind::Fired { timer } => Some(format!("{who}'s {} expires", timer_title(timer))),
         EventKind::Delivered { from, detail } if (session.facts().is_granted_vote)(detail) => {
             Some(format!("{who} receives the vote of {from}"))

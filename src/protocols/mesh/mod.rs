@@ -159,6 +159,9 @@ pub struct Mesh {
     pub layout: Arc<ServiceGraph>,
 }
 
+/// The name of `Timer::Work` in traces and scripts.
+pub(crate) const WORK_TIMER: &str = "work";
+
 /// An instance's timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Timer {
@@ -299,7 +302,7 @@ impl Protocol for Mesh {
 
     fn timer(timer: &Timer) -> TimerKind {
         let (name, awaits) = match timer {
-            Timer::Work(_) => ("work", false),
+            Timer::Work(_) => (WORK_TIMER, false),
             Timer::Reply(_) => ("timeout", true),
             Timer::Again(_) => ("retry", false),
             Timer::Beat => ("health check", false),

@@ -42,11 +42,11 @@ pub(super) fn draw(
 ) {
     let (top, rest) = split_top(area, u16::from(!lab.follows_script()));
     draw_message(lab, top, canvas);
-    let wrap = |offers| {
+    let fit = |offers: &Vec<_>| {
         key_row::wrap(Row::new(context.theme), &context.key_hints(offers), area.width.into())
+            .remove(0)
     };
-    let offers = context.offers();
-    let (main, others) = offers.split_at(manual_offers::first_row(lab).len());
-    let rows = [&wrap(main)[..1], &wrap(others)].concat();
+    let offers = manual_offers::rows(context, lab, area.width >= ONE_ROW_FROM);
+    let rows: Vec<_> = offers.iter().map(fit).collect();
     context.add_buttons(key_row::draw(&rows, rest, canvas.buf), drawn);
 }

@@ -15,6 +15,7 @@ use super::{
     Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_notice,
     draw_topology,
 };
+use crate::lab::text::fault_descriptions;
 use crate::lab::text::trace_record::{Tense, sentence};
 use crate::lab::{ComparisonRun, Incident, Session};
 use crate::sim::Instant;
@@ -64,8 +65,14 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
         return format!("The other run is catching up: {} of {}.", instant(there), instant(clock));
     }
     let events = styled_row::count(comparison.shared.events as usize, "event");
+    let runs = match comparison.shared.ignored() {
+        [] => "The runs".to_owned(),
+        targets => run
+            .session
+            .rename(&format!("Apart from {}, the runs", fault_descriptions::names(targets, 2))),
+    };
     let Some(parting) = comparison.shared.parting.filter(|parting| parting.at <= clock) else {
-        return format!("The runs are identical so far ({events}).");
+        return format!("{runs} are identical so far ({events}).");
     };
     let say = |session: &Session, id: Option<EventId>| {
         let record = session.record(id?)?;
@@ -88,7 +95,7 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
     };
     let after =
         if comparison.shared.events == 0 { String::new() } else { format!(", after {events}") };
-    format!("The runs diverge at {until}{after}. {then}")
+    format!("{runs} diverge at {until}{after}. {then}")
 }
 
 /// Draws runs side by side over the whole area, with `text` as the caption.

@@ -26,7 +26,7 @@ impl Context<'_> {
         match self.front {
             Front::Board(board) => board.offers(self),
             Front::Screen(screen) => screen.offers(self),
-            Front::Manual(lab) => manual_offers::all(self, lab),
+            Front::Manual(lab) => manual_offers::rows(self, lab, true).concat(),
             Front::Explanation(lab) => run_offers::of_explanation(lab),
             Front::Incident(lab) => run_offers::of_incident(lab),
             Front::Home | Front::Exercise(..) | Front::Slide(..) | Front::Lab(_) => Vec::new(),

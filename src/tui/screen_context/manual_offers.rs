@@ -11,7 +11,7 @@ pub(crate) const NO_MESSAGE: &str =
     "No message is in flight. Send a request, fire a timeout, or let it run.";
 
 /// Lists the offers of the footer's first row, which depend on what is waiting.
-pub(crate) fn first_row(lab: &Lab) -> Vec<Offer> {
+fn first_row(lab: &Lab) -> Vec<Offer> {
     let has_message = lab.selected_message().is_some();
     let select = Offer::new(&UP_DOWN, "message", "Selects a message that is in flight or held.");
     if lab.follows_script() {
@@ -25,40 +25,31 @@ pub(crate) fn first_row(lab: &Lab) -> Vec<Offer> {
             .chain(has_message.then_some(Offer { label: "take over at a message", ..select }))
             .collect();
     }
-    let offers = [
+    if !has_message {
+        let says = "Lets the next instance finish its own work on a request.";
+        let finish = Offer::new(&[Command::OPEN], "finish the work on a request", says);
+        return lab.session().next_work(&lab.scene).map(|_| finish).into_iter().collect();
+    }
+    vec![
         Offer::new(&[Command::OPEN], "deliver", "Delivers the selected message."),
         Offer::of(Command::Drop, "drop"),
         Offer::of(Command::Hold, "hold"),
         Offer::of(Command::Duplicate, "duplicate"),
         select,
         Offer::of(Command::CrashAfter, "deliver, then crash"),
-    ];
-    offers.into_iter().filter(|_| has_message).collect()
+    ]
 }
 
-pub(super) fn all(context: &Context<'_>, lab: &Lab) -> Vec<Offer> {
-    let mut offers = first_row(lab);
-    let back = Offer::new(&[Action::Again.into()], "back to the talk", "Ends the experiment.");
-    offers.extend(context.presenter.map(|_| back));
-    let (is_script, shows_stage) = (lab.follows_script(), lab.manual.shows_stage);
-    let acts = [
-        Offer::new(&LEFT_RIGHT, "node", "Selects a node, or a client that is waiting."),
-        Offer::of(Command::Write, "write"),
-        Offer::of(Command::Read, "read"),
-        Offer::of(Command::TimeOut, "time out"),
-        Offer::new(
-            &[Action::Run.into()],
-            if is_script { "play or pause" } else { "deliver all" },
-            "Delivers messages until none is in flight.",
-        ),
-        Offer::new(&CLASSES, "faults", "Injects a fault into the selected node."),
-    ];
-    let looks = [
-        Offer::new(
-            &[Action::Picture.into()],
-            if shows_stage { "diagram" } else { "stage" },
-            "Switches between the sequence diagram and the stage.",
-        ),
+fn requests(lab: &Lab) -> Vec<Offer> {
+    if lab.session().scenario().services().is_some() {
+        vec![Offer::new(&[Command::Read], "request", "Sends one of the users' usual requests.")]
+    } else {
+        vec![Offer::of(Command::Write, "write"), Offer::of(Command::Read, "read")]
+    }
+}
+
+fn navigation() -> Vec<Offer> {
+    vec![
         Offer::new(&[Command::StepBack], "back", "Takes back the last action."),
         Offer::of(Command::BACK, "leave"),
         Offer::new(&[Command::OpenLab], "lab", "Starts the clock again, and shows the lab."),
@@ -69,16 +60,12 @@ pub(super) fn all(context: &Context<'_>, lab: &Lab) -> Vec<Offer> {
             "search or sentence",
             "Searches, or takes a sentence such as `wait 1s`.",
         ),
-    ];
-    // While a script plays, looking at it matters more than acting.
-    let steps = [
-        Offer::new(&[Action::Next.into()], "step", "Delivers the next message."),
-        Offer::of(Action::Switches, "mechanisms"),
-    ];
-    let groups: [&[Offer]; 3] =
-        if is_script { [&steps, &looks, &acts] } else { [&acts, &looks, &steps] };
-    offers.extend(groups.concat());
-    offers.extend([
+    ]
+}
+
+/// Lists the offers that only a wide footer has room for.
+fn others(context: &Context<'_>) -> Vec<Offer> {
+    let mut offers = vec![
         Offer::new(&[Action::Share.into()], "save", "Saves the run as a replay and as a script."),
         Offer::new(&[Command::Manual], "let it run", "Starts the clock again."),
         Offer::of(Action::Why, "why"),
@@ -86,10 +73,46 @@ pub(super) fn all(context: &Context<'_>, lab: &Lab) -> Vec<Offer> {
         Offer::of(Action::Details, "details"),
         Offer::of(Action::Compare, "compare"),
         Offer::new(scroll_keys(context), "earlier messages", "Scrolls the sequence diagram."),
-    ]);
+    ];
     offers.extend(context.presenter.is_none().then(|| Offer::of(Action::Again, "restart")));
     offers.push(Offer::of(Command::ChangeProtocol, "protocol"));
     offers
+}
+
+/// Lists the offers of each row of the footer. "Deliver all" ends its row, because it goes once it
+/// is pressed, and a second click must not hit another key.
+pub(crate) fn rows(context: &Context<'_>, lab: &Lab, is_wide: bool) -> Vec<Vec<Offer>> {
+    let back = Offer::new(&[Action::Again.into()], "back to the talk", "Ends the experiment.");
+    let back = Vec::from_iter(context.presenter.map(|_| back));
+    let mut acts = vec![
+        Offer::new(&LEFT_RIGHT, "node", "Selects a node, or a client that is waiting."),
+        Offer::new(&CLASSES, "faults", "Injects a fault into the selected node."),
+    ];
+    acts.extend(requests(lab));
+    acts.push(Offer::of(Command::TimeOut, "time out"));
+    let run = vec![Offer::new(
+        &[Action::Run.into()],
+        if lab.follows_script() { "play or pause" } else { "deliver all" },
+        "Delivers messages until none is in flight.",
+    )];
+    let view = vec![Offer::new(
+        &[Action::Picture.into()],
+        if lab.manual.shows_stage { "diagram" } else { "stage" },
+        "Switches between the sequence diagram and the stage.",
+    )];
+    let steps = vec![
+        Offer::new(&[Action::Next.into()], "step", "Delivers the next message."),
+        Offer::of(Action::Switches, "mechanisms"),
+    ];
+    let (first, others) = (first_row(lab), others(context));
+    if lab.follows_script() {
+        // While a script plays, looking at it matters more than acting.
+        vec![first, [back, steps, view, navigation(), acts, run, others].concat()]
+    } else if is_wide {
+        vec![[first, run].concat(), [back, acts, view, navigation(), steps, others].concat()]
+    } else {
+        vec![first, [acts, view, run].concat(), [back, navigation(), steps, others].concat()]
+    }
 }
 
 /// Returns why one of the lab's commands has nothing to act on while the clock is stopped.

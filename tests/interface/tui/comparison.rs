@@ -165,7 +165,7 @@ fn compare_key_opens_a_synchronised_run_without_the_fault() {
     for (width, height) in [(80, 24), (120, 40), (200, 60)] {
         let screen = drawn(&state, width, height);
         assert!(screen.contains("this run") && screen.contains("without F1"), "{screen}");
-        assert!(screen.contains("The runs diverge at"), "{screen}");
+        assert!(screen.contains("Apart from n1, the runs diverge at"), "{screen}");
     }
     // Inject a fault while the comparison is open. It must apply to both runs.
     app::update(&mut state, Action::Inject('1', 's'));

@@ -1,7 +1,7 @@
 //! Reads the keys that each screen offers off that screen, and tries them all.
 
 use faultlab::lab::{Replay, Session};
-use faultlab::sim::{EventKind, ProcessState};
+use faultlab::sim::{ClientReport, EventKind, ProcessState, Record};
 use faultlab::tui::State;
 use faultlab::tui::app::state::Overlay;
 use faultlab::tui::app::{self, draw};
@@ -359,4 +359,52 @@ fn a_node_is_not_restarted_while_its_zone_is_down() {
     press(&mut state, "2 w");
     shows(&mut state, ["has already crashed"]);
     assert_eq!(state.lab.as_ref().map(|it| it.session().commands().len()), Some(2));
+}
+
+#[test]
+#[ignore = "slow"]
+fn enter_takes_a_request_through_a_service_graph() {
+    for name in ["mesh-report", "mesh-deleted-pod", "mesh-partly-back"] {
+        let mut state = open(name, "m E");
+        for _ in 0..200 {
+            if !screen(&mut state).contains("Enter ") {
+                break;
+            }
+            play(&mut state, "enter");
+        }
+        let run = state.lab.as_ref().expect("a run").session();
+        let is_response =
+            |it: &Record| matches!(it.what, EventKind::Client(ClientReport::Returned { .. }));
+        assert!(run.newest_records().any(is_response), "{name}");
+        let replay = Replay::from_token(&Replay::of(run).to_token()).and_then(|it| it.open());
+        assert_eq!(replay.expect("it replays").digest(), run.digest());
+        shows(&mut state, ["timers are stopped"]);
+    }
+}
+
+#[test]
+fn a_second_click_on_deliver_all_hits_no_other_key() {
+    for size in [(80, 24), (120, 36)] {
+        let mut state = open("steady", "m !");
+        state.size = size;
+        let space =
+            footer(&mut state).into_iter().find(|it| it.0 == "Space").expect("it is offered").1;
+        let [once, twice] = [0, 1].map(|_| {
+            app::input(&mut state, Event::Mouse(Mouse::Press, space));
+            run_for(&mut state, 60);
+            outcome(&mut state)
+        });
+        assert!(once == twice, "{}", shows(&mut state, ["leader"]));
+    }
+}
+
+#[test]
+fn escape_announces_leaving_only_when_that_comes_next() {
+    let mut state = open("", "enter space right d tab");
+    let announces = |_| {
+        press(&mut state, "esc");
+        screen(&mut state).contains("again to leave")
+    };
+    assert!((0..5).any(announces));
+    assert!(play(&mut state, "esc").contains("a live cluster to break"));
 }

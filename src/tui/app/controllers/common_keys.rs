@@ -79,12 +79,12 @@ fn leave_view(state: &mut State) {
         lab.picture = Picture::Cluster;
     } else if lab.event.is_some() {
         lab.event = None;
+    } else if lab.focus != Pane::Grid {
+        lab.focus = Pane::Grid;
     } else if lab.aim != Selection::Nothing {
         (lab.aim, lab.mark) = (Selection::Nothing, None);
         let key = state.keymap.key(Action::Back);
         state.say(format!("The target is reset. Press {key} again to leave."));
-    } else if lab.focus != Pane::Grid {
-        lab.focus = Pane::Grid;
     } else {
         leave_run(state);
     }

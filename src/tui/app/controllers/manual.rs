@@ -76,6 +76,9 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             Ok(())
         },
         Command::OPEN if state.lab.as_deref().is_some_and(Lab::follows_script) => play,
+        Command::OPEN if state.lab.as_ref().is_some_and(|it| it.selected_message().is_none()) => {
+            finish_work
+        }
         Command::OPEN => act_on_message,
         Command::Action(Action::Run | Action::Next) => play,
         Command::Action(Action::Previous) => {
@@ -104,6 +107,12 @@ fn play(lab: &mut Lab, command: Command) -> Result<(), String> {
     lab.running = command != Action::Next.into();
     lab.manual.is_single_step = !lab.running;
     Ok(())
+}
+
+/// A service's work is a timer, so a request would otherwise stay at the first instance.
+fn finish_work(lab: &mut Lab, _: Command) -> Result<(), String> {
+    let (who, timer) = lab.session().next_work(&lab.scene).ok_or(NO_MESSAGE)?;
+    lab.say(&Sentence::Fire { who, timer: Some(timer.name.to_owned()) }.to_string())
 }
 
 fn select_message(lab: &mut Lab, command: Command) -> Result<(), String> {
