@@ -88,6 +88,13 @@ impl Incident {
         format!("{:02}:{:02}", minute / 60 % 24, minute % 60)
     }
 
+    /// Returns the date that belongs to `clock`.
+    pub(crate) fn date(&self, at: Instant) -> String {
+        let file = incidents::find(&self.scenario);
+        file.and_then(|it| it.clock.date_at((at.0 / 1_000_000) as usize))
+            .unwrap_or_else(|| self.day.clone())
+    }
+
     /// Returns the latest timeline entry at or before `at`.
     pub fn known(&self, at: Instant) -> Option<&Entry> {
         let file = incidents::find(&self.scenario);

@@ -146,13 +146,21 @@ impl Clock {
         Time(from + (sample - first) as u64 * step)
     }
 
-    /// Names the day that is `days` after the first: `25 Jul`, or `day 7` without a readable date.
-    fn day_name(&self, days: u64) -> String {
+    fn date_after(&self, days: u64) -> Option<Date> {
         let first =
             DATE_FORMATS.iter().find_map(|format| Date::strptime(format, self.date.trim()).ok());
-        let later = std::time::Duration::from_secs(days * DAY);
-        let date = first.and_then(|first| first.checked_add(later).ok());
-        date.map_or_else(|| format!("day {}", days + 1), |it| it.strftime("%-d %b").to_string())
+        first?.checked_add(std::time::Duration::from_secs(days * DAY)).ok()
+    }
+
+    /// Names the day that is `days` after the first: `25 Jul`, or `day 7` without a readable date.
+    fn day_name(&self, days: u64) -> String {
+        self.date_after(days)
+            .map_or_else(|| format!("day {}", days + 1), |it| it.strftime("%-d %b").to_string())
+    }
+
+    /// Returns the full date of a sample, if the incident's date is readable.
+    pub(super) fn date_at(&self, sample: usize) -> Option<String> {
+        Some(self.date_after(self.time(sample).0 / DAY)?.strftime("%-d %B %Y").to_string())
     }
 
     /// Formats a time for people. After the first day, it has a date.

@@ -142,7 +142,7 @@ struct Quorums<'a> {
 
 fn followed<'a>(moment: &Moment<'a>, sizes: [usize; 2]) -> Option<Quorums<'a>> {
     let (request, op) = moment.request()?;
-    let (_, members, _) = progress(moment, request, sizes).unwrap_or_default();
+    let (_, members, _) = progress(moment, request, sizes, op.key()).unwrap_or_default();
     let (needed, replies) =
         if matches!(op, Op::Write { .. }) { (sizes[1], "acks") } else { (sizes[0], "replies") };
     let progress = members
@@ -176,6 +176,10 @@ const fn rule(overlaps: bool, is_sloppy: bool) -> &'static str {
 }
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
+    key_and_diagram(moment).map(|(_, diagram)| diagram)
+}
+
+fn key_and_diagram(moment: &Moment<'_>) -> Option<(u64, Diagram)> {
     let states = moment.states::<QuorumStore>()?;
     let store = states.protocol();
     let (count, r, w) = (moment.nodes.len(), store.read_quorum(), store.write_quorum());
@@ -229,7 +233,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let shared: Vec<u16> =
         moment.all().filter(|node| readers.contains(node) && writers.contains(node)).collect();
     let shared = if shared.is_empty() { "no replica".to_owned() } else { names(&shared) };
-    Some(Diagram {
+    let diagram = Diagram {
         frontier: None,
         topic: followed.as_ref().and(moment.topic()),
         title: format!("N = {count} replicas, R = {r}, W = {w}"),
@@ -244,14 +248,17 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         ),
         cards: moment.cards(facts),
         rule: rule(r + w > count, store.spec.sloppy).to_owned(),
-    })
+    };
+    Some((key, diagram))
 }
 
-/// Returns a request's column, the replicas that have counted for it so far, and its result.
+/// Returns a request's column, the replicas that have counted for it so far, and its result. That
+/// names the request's key, unless it is the one that the table shows.
 fn progress<'a>(
     moment: &Moment<'a>,
     request: &'a Record,
     sizes: [usize; 2],
+    shown_key: u64,
 ) -> Option<(String, Vec<u16>, String)> {
     let EventKind::Delivered { from, detail } = &request.what else { return None };
     let (op, own) = (detail.asks()?, moment.recent().take_while(|it| it.id > request.id));
@@ -272,22 +279,26 @@ fn progress<'a>(
                 || sent_versions(moment).any(|it| it.0 == value)
         });
     }
+    let key = if op.key() == shown_key { String::new() } else { format!(" (k{})", op.key()) };
     let result = match served.map(|it| it.outcome) {
         Some(Outcome::Read(value)) => {
-            format!("{from} read {}.", value.map_or("nothing".to_owned(), name))
+            format!("{from} read {}{key}.", value.map_or("nothing".to_owned(), name))
         }
-        Some(_) => format!("The {heading} is complete."),
-        None => format!("The {} has {} of {size} replicas.", heading, members.len()),
+        Some(_) => format!("The {heading}{key} is complete."),
+        None => format!("The {heading}{key} has {} of {size} replicas.", members.len()),
     };
     Some((heading, members, result))
 }
 
 /// Shows the quorum of each of the latest requests, finished or not.
 pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
-    let (states, mut diagram) = (moment.states::<QuorumStore>()?, diagram(moment)?);
+    let (states, (key, mut diagram)) = (moment.states::<QuorumStore>()?, key_and_diagram(moment)?);
     let sizes = [states.protocol().read_quorum(), states.protocol().write_quorum()];
-    let mut requests: Vec<_> =
-        moment.recent().filter_map(|it| progress(moment, it, sizes)).take(REQUESTS_MAX).collect();
+    let mut requests: Vec<_> = moment
+        .recent()
+        .filter_map(|it| progress(moment, it, sizes, key))
+        .take(REQUESTS_MAX)
+        .collect();
     requests.reverse();
     let Body::Table(table) = &mut diagram.body else { return None };
     table.columns[0].width = 7;

@@ -20,9 +20,18 @@ impl Lab {
             }
             _ => match self.mark.filter(|node| !self.is_down(*node)) {
                 Some(node) => Target::Node(node),
-                None => self.fallback_target().map_or(Target::Leader, Target::Node),
+                None => self
+                    .fallback_target()
+                    .or_else(|| self.manual_target())
+                    .map_or(Target::Leader, Target::Node),
             },
         }
+    }
+
+    /// While the timers are stopped, no election happens by itself, so a fault must not wait for one.
+    fn manual_target(&self) -> Option<Address> {
+        (self.is_stopped() && self.leader().is_none())
+            .then(|| self.mark.unwrap_or(Address::Node(1)))
     }
 
     pub(crate) fn is_down(&self, node: Address) -> bool {

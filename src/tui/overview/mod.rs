@@ -397,7 +397,7 @@ fn draw_header(
     let from = canvas.put(area.x, area.y, &title, StyleRole::Title);
     let now = session.clock();
     let incident = Incident::of(session.scenario());
-    let day = incident.map_or("", |incident| &incident.day);
+    let day = incident.map(|incident| incident.date(now)).unwrap_or_default();
     let time = incident.map_or_else(
         || format!("t = {}", instant(now)),
         |incident| format!("{} UTC", incident.clock(now)),
@@ -410,7 +410,7 @@ fn draw_header(
         (StyleRole::Accent, controls.time.as_str()),
         (StyleRole::Past, past),
         (StyleRole::Muted, branch),
-        (StyleRole::Muted, day),
+        (StyleRole::Muted, &day),
         (StyleRole::Text, &time),
         (StyleRole::Muted, &seed),
     ];

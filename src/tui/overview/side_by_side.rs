@@ -84,6 +84,9 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
     };
     let [here, there] = parting.records;
     let then = match (say(run.session, here), say(&comparison.session, there)) {
+        (Some(here), Some(there)) if here == there => {
+            format!("In both, {here}, but the details differ.")
+        }
         (Some(here), Some(there)) => format!("This run: {here}. Other run: {there}."),
         (Some(here), None) => format!("Only in this run: {here}."),
         (None, Some(there)) => format!("Only in the other run: {there}."),

@@ -408,3 +408,56 @@ fn escape_announces_leaving_only_when_that_comes_next() {
     assert!((0..5).any(announces));
     assert!(play(&mut state, "esc").contains("a live cluster to break"));
 }
+
+#[test]
+fn escape_leaves_manual_mode_after_a_step_back() {
+    let mut state = open("lesson dead-or-silent", "enter enter F backspace");
+    assert!(!play(&mut state, "esc").contains("1-9 faults"));
+}
+
+#[test]
+fn a_fault_in_manual_mode_does_not_wait_for_a_leader() {
+    for name in ["steady", "pbft-steady", "multi-paxos-steady"] {
+        let mut state = open(name, "m");
+        for (keys, crashed) in [("1", 1), ("2 w", 0)] {
+            play(&mut state, keys);
+            let nodes = &state.lab.as_ref().expect("a run").scene.nodes;
+            assert_eq!(
+                nodes.iter().filter(|it| it.life == ProcessState::Down).count(),
+                crashed,
+                "{name}"
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_lab_has_the_date_of_the_story_after_midnight() {
+    let mut state = open("github-2018", "");
+    assert!((0..40).any(|_| play(&mut state, "]").lines().take(1).any(|it| it.contains("22 Oct"))));
+    state.size = (160, 48);
+    play(&mut state, "F");
+    shows(&mut state, ["22 October 2018"]);
+}
+
+#[test]
+fn a_quorum_table_names_the_key_of_a_request_for_another_key() {
+    let mut state = open("quorum-store-steady", "m");
+    state.size = (160, 48);
+    for sentence in ["c1 writes k1 at n1", "c2 writes k4 at n2"] {
+        let keys =
+            sentence.chars().map(|it| if it == ' ' { "space".into() } else { it.to_string() });
+        press(&mut state, &format!(": {} enter space", keys.collect::<Vec<_>>().join(" ")));
+        run_for(&mut state, 60);
+    }
+    assert!(!shows(&mut state, ["k1 now", "(k4)"]).contains("(k1)"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_divergence_is_not_told_by_two_equal_sentences() {
+    let mut state = open("lesson what-if-it-lies", "F = down enter");
+    run_for(&mut state, 15);
+    assert!(!shows(&mut state, ["diverge at", "In both"]).contains("Other run:"));
+}

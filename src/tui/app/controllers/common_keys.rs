@@ -65,7 +65,12 @@ fn leave_home(state: &mut State) {
 
 /// Closes the innermost view or selection of the run, or else leaves the run.
 fn leave_view(state: &mut State) {
+    let is_manual = matches!(state.front(), Front::Manual(_));
     let Some(lab) = state.shown_lab() else { return };
+    // Going back selects an event, which manual mode does not show.
+    if is_manual {
+        lab.event = None;
+    }
     if lab.close_comparison() || lab.watcher.take().is_some() {
         return;
     }
