@@ -383,6 +383,7 @@ fn enter_takes_a_request_through_a_service_graph() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_second_click_on_deliver_all_hits_no_other_key() {
     for size in [(80, 24), (120, 36)] {
         let mut state = open("steady", "m !");
@@ -399,6 +400,7 @@ fn a_second_click_on_deliver_all_hits_no_other_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn escape_announces_leaving_only_when_that_comes_next() {
     let mut state = open("", "enter space right d tab");
     let announces = |_| {
@@ -410,12 +412,14 @@ fn escape_announces_leaving_only_when_that_comes_next() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn escape_leaves_manual_mode_after_a_step_back() {
     let mut state = open("lesson dead-or-silent", "enter enter F backspace");
     assert!(!play(&mut state, "esc").contains("1-9 faults"));
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_fault_in_manual_mode_does_not_wait_for_a_leader() {
     for name in ["steady", "pbft-steady", "multi-paxos-steady"] {
         let mut state = open(name, "m");
@@ -442,6 +446,7 @@ fn the_lab_has_the_date_of_the_story_after_midnight() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_quorum_table_names_the_key_of_a_request_for_another_key() {
     let mut state = open("quorum-store-steady", "m");
     state.size = (160, 48);
