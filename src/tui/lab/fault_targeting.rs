@@ -29,9 +29,10 @@ impl Lab {
     }
 
     /// While the timers are stopped, no election happens by itself, so a fault must not wait for one.
+    /// A node that the user has just crashed stays the target, so that they can restart it.
     fn manual_target(&self) -> Option<Address> {
-        (self.is_stopped() && self.leader().is_none())
-            .then(|| self.mark.unwrap_or(Address::Node(1)))
+        let running = self.scene.nodes.iter().map(|it| it.address).find(|it| !self.is_down(*it));
+        self.mark.or(running).filter(|_| self.is_stopped() && self.leader().is_none())
     }
 
     pub(crate) fn is_down(&self, node: Address) -> bool {
