@@ -140,6 +140,7 @@ impl Handout<'_> {
                 .then(|| format!("**Solution.** {}", escape(&self.solution))),
         );
         blocks.extend(self.terms());
+        blocks.extend(self.modelling_notes());
         blocks.extend(self.sources());
         blocks.join("\n\n") + "\n"
     }
@@ -255,9 +256,13 @@ impl Handout<'_> {
             incident.sources.iter().map(move |source| incident.cite(&source.by))
         });
         let sources = self.talk.sources.iter().cloned().chain(of_incidents);
+        section("### Sources", sources.map(|source| escape(&source)))
+    }
+
+    /// These notes name what happens, so they would give answers away on the question sheet.
+    fn modelling_notes(&self) -> Vec<String> {
         let notes = self.incidents().into_iter().flat_map(Incident::modelling_notes);
-        let model = section("### How the model was made", notes.map(|note| escape(&note)));
-        [model, section("### Sources", sources.map(|source| escape(&source)))].concat()
+        section("### How the model was made", notes.map(|note| escape(&note)))
     }
 
     fn simulation_notice(&self) -> Option<String> {

@@ -1,6 +1,8 @@
 //! The chart of an incident: one curve over time for each status indicator, with markers for the
 //! values that the sources document.
 
+use std::collections::BTreeSet;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -33,14 +35,21 @@ impl View<'_> {
     }
 }
 
-/// Draws the chart of one run on an even time axis, and returns the number of rows used.
+/// Draws the chart of one run on the replay's time axis, and returns the number of rows used.
 pub(in crate::tui) fn draw_history(
     day: &IncidentRun,
     theme: &Theme,
     area: Rect,
     buf: &mut Buffer,
 ) -> u16 {
-    draw(&Curves { measurements: day, baseline: None, stops: &[] }, theme, area, buf)
+    let stops: BTreeSet<usize> =
+        day.incident.actual_run().timeline().iter().map(|it| it.1).collect();
+    draw(
+        &Curves { measurements: day, baseline: None, stops: &Vec::from_iter(stops) },
+        theme,
+        area,
+        buf,
+    )
 }
 
 /// One curve of the chart: an indicator's values over time, in the real incident or in an altered
@@ -166,7 +175,13 @@ fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: 
     let (day, gauge, bottom) = (band.day, &band.indicator.gauge, area.bottom() - 1);
     for column in 0..scale.width {
         let (x, samples) = (scale.x + column, scale.samples(column));
-        let samples = samples.start..samples.end.min(day.current_sample() + 1);
+        // The column at "now" must agree with the headline, so it is no mean.
+        let now = day.current_sample();
+        let samples = if samples.contains(&now) && !day.is_over() {
+            now..now + 1
+        } else {
+            samples.start..samples.end.min(now + 1)
+        };
         if samples.is_empty() {
             glyph((x, bottom), '·', StyleRole::Border, theme, buf);
             continue;

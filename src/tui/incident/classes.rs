@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::role_style;
 use super::screen_layout::section_heading;
-use crate::lab::incidents::{IncidentRun, Role, Step};
+use crate::lab::incidents::{Incident, IncidentRun, Role, Step};
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -16,6 +16,8 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 const INDENT: usize = 3;
 const ROLE_WIDTH: usize = 2 * INDENT + "failure".len();
 const GAP: usize = 2;
+/// Longer lines are hard to read.
+pub(super) const TEXT_COLUMNS_MAX: u16 = 110;
 
 /// Lists the steps of the cascade that have occurred, in order.
 fn classified(day: &IncidentRun) -> impl Iterator<Item = (usize, &'static Step)> {
@@ -75,35 +77,29 @@ pub(super) fn table<'a>(day: &IncidentRun, theme: &'a Theme, width: u16) -> Vec<
     [heading].into_iter().chain(classified(day).flat_map(row)).collect()
 }
 
-/// Lists what the sources say against a second account, each beside the class that it gives.
-pub(super) fn differences<'a>(day: &IncidentRun, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let incident = day.incident;
-    let all: Vec<_> =
-        day.timeline().into_iter().filter_map(|it| incident.step(it.0).told_as.as_ref()).collect();
-    let Some(by) = incident.retold_by.as_ref().filter(|_| !all.is_empty()) else {
-        return Vec::new();
+/// Lists the conclusions of an incident beneath a heading, if it has any.
+pub(super) fn conclusions<'a>(incident: &Incident, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
+    let item = |(text, number): (&String, u32)| {
+        let lead = Row::new(theme).say(StyleRole::Accent, format!("{number:<3}"));
+        lead.hanging(StyleRole::Title, text, width.min(TEXT_COLUMNS_MAX).into())
     };
-    let heading = format!("WHERE THE SOURCES DIFFER FROM {}", by.to_uppercase());
-    let mut rows = vec![section_heading(&heading, &[], theme, width)];
-    let column = all.iter().map(|it| it.subject().len() + GAP).max().unwrap_or(0);
-    for told in all {
-        let mut row = Row::new(theme).say(StyleRole::Title, told.subject());
-        row.tab(column);
-        row.add(StyleRole::Text, told.short.as_ref().unwrap_or(&told.but).clone());
-        rows.extend(row.wrapped(width.into(), column));
-    }
-    rows
+    let heading =
+        incident.conclusions.first().map(|_| section_heading("CONCLUSIONS", &[], theme, width));
+    heading.into_iter().chain(incident.conclusions.iter().zip(1..).flat_map(item)).collect()
 }
 
-/// Draws the table in place of all else, and the differences if they fit. Returns the rows used.
+/// Draws the table in place of all else, and at the end the conclusions. Returns the rows used.
 pub(in crate::tui) fn draw_cascade(
     day: &IncidentRun,
     theme: &Theme,
     area: Rect,
     buf: &mut Buffer,
 ) -> u16 {
-    let (mut rows, more) = (table(day, theme, area.width), differences(day, theme, area.width));
-    if let Some(spare) = usize::from(area.height).checked_sub(rows.len() + more.len()) {
+    let (mut rows, more) =
+        (table(day, theme, area.width), conclusions(day.incident, theme, area.width));
+    if day.is_over()
+        && let Some(spare) = usize::from(area.height).checked_sub(rows.len() + more.len())
+    {
         rows.extend((spare > 0 && !more.is_empty()).then(|| Row::new(theme)));
         rows.extend(more);
     }

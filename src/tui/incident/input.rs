@@ -49,11 +49,12 @@ pub(in crate::tui) fn handle_action(
     let scrolled =
         |way, by: isize| scroll::by(first, if way == Arrow::Up { -by } else { by }, hidden);
     let is_led = lab.leading_lesson().is_some();
-    let is_free = lab.user_controls_time();
+    let (is_free, is_telling) = (lab.user_controls_time(), lab.is_telling_story());
     let is_over = view.measurements.is_over();
     let Some(player) = lab.incident.shown_mut() else { return Handled::No };
     let mut message = None;
     match action {
+        Action::Open if is_telling => message = go_on(lab),
         _ if player.page == Page::WhatIfs && handle_menu_action(player, action, &mut message) => {
             if player.page == Page::Cascade && is_free {
                 start_seek(lab, SeekTarget::Opening);
@@ -109,6 +110,15 @@ pub(in crate::tui) fn handle_action(
         _ => return Handled::No,
     }
     Handled::Yes(message)
+}
+
+/// Goes to the story's next sentence, or says that there is none.
+fn go_on(lab: &mut Lab) -> Option<String> {
+    if lab.incident.shown()?.page == Page::Summary {
+        return Some("This is the end of the story. Press r to restart.".to_owned());
+    }
+    start_seek(lab, SeekTarget::NextStep);
+    None
 }
 
 /// Opens a page of the incident view, or closes it if it is already open. Outside lessons and

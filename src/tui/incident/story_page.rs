@@ -4,9 +4,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::banner::Banner;
+use super::classes::TEXT_COLUMNS_MAX;
 use super::failure_cascade::role_style;
 use super::map::Map;
-use super::screen_layout::{View, section_heading};
+use super::screen_layout::View;
 use super::{chart, classes, text_pages};
 use crate::lab::incidents::{IncidentRun, Line, Step};
 use crate::tui::lab::incident_player::Page;
@@ -17,8 +18,7 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The smallest area that holds the story. A smaller one gets the list of steps.
 const LEAST: (u16, u16) = (74, 20);
-/// Longer lines are hard to read.
-const TEXT_COLUMNS_MAX: u16 = 110;
+
 const CHART_ROWS_MAX: u16 = 14;
 /// The baseline has a chart if this many rows remain for it, the banner and the gaps.
 const ROWS_FOR_CHART: u16 = 9;
@@ -138,20 +138,15 @@ fn telling<'a>(view: &'a View<'_>, theme: &'a Theme, width: u16) -> Vec<Block<'a
 
 /// Lays out the last page, in order of importance.
 fn ending<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Vec<Row<'a>>> {
-    let (day, conclusions) = (&view.measurements, &view.incident.conclusions);
+    let (day, conclusions) =
+        (&view.measurements, classes::conclusions(view.incident, theme, width));
     let figures = text_pages::metrics_table(view, theme, width);
     if let Some((change, _)) = &view.baseline {
         let label = vec![Row::new(theme).say(StyleRole::Accent, format!("WHAT IF: {change}"))];
         return vec![[label, text_pages::what_if_result(view, theme, width)].concat(), figures];
     }
-    let item = |(text, number): (&String, u32)| {
-        let lead = Row::new(theme).say(StyleRole::Accent, format!("{number:<3}"));
-        lead.hanging(StyleRole::Title, text, width.min(TEXT_COLUMNS_MAX).into())
-    };
-    let heading = section_heading("CONCLUSIONS", &[], theme, width);
-    let listed = [heading].into_iter().chain(conclusions.iter().zip(1..).flat_map(item));
-    let last = if conclusions.is_empty() { figures } else { listed.collect() };
-    let parts = [classes::table(day, theme, width), classes::differences(day, theme, width), last];
+    let last = if conclusions.is_empty() { figures } else { conclusions };
+    let parts = [classes::table(day, theme, width), last];
     parts.into_iter().filter(|it| !it.is_empty()).collect()
 }
 

@@ -216,7 +216,9 @@ fn add_external_account(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
         return sheet.text(StyleRole::Text, "This outage has no second account to compare with.");
     };
     let half = usize::from(sheet.width.min(COLUMNS_MAX + 20)) / 2;
-    let mut heads = Row::new(sheet.theme).say(StyleRole::Title, by.to_uppercase());
+    sheet.text(StyleRole::Text, &retold(by));
+    sheet.gap();
+    let mut heads = Row::new(sheet.theme).say(StyleRole::Title, "THAT ACCOUNT");
     heads.tab(half);
     sheet.rows.push(heads.say(StyleRole::Title, "THE CASCADE AND ITS SOURCES"));
     for step in view.incident.steps() {
@@ -250,6 +252,24 @@ fn add_external_account(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     }
 }
 
+fn retold(by: &str) -> String {
+    format!("This outage is also told by {by}.")
+}
+
+/// Lists what the sources say against a second account, each beside the class that it gives.
+fn add_differences(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
+    let Some(by) = &view.incident.retold_by else { return };
+    let all = || view.incident.steps().filter_map(|it| it.told_as.as_ref());
+    sheet.heading("WHERE THE SOURCES DIFFER FROM ANOTHER ACCOUNT", &[]);
+    sheet.text(StyleRole::Text, &retold(by));
+    let indent = all().map(|it| it.subject().len() + 2).max().unwrap_or(0);
+    for told in all() {
+        let text = told.short.as_ref().unwrap_or(&told.but);
+        sheet.hanging_paragraph((StyleRole::Title, told.subject()), indent, StyleRole::Text, text);
+    }
+    sheet.gap();
+}
+
 fn sources(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     let (incident, day) = (view.incident, &view.measurements);
     sheet.heading("SOURCES", &[]);
@@ -258,6 +278,7 @@ fn sources(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
         .iter()
         .for_each(|source| sheet.text(StyleRole::Text, &incident.cite(&source.by)));
     sheet.gap();
+    add_differences(view, sheet);
     sheet.heading("HOW THE MODEL WAS MADE", &[]);
     sheet.text(StyleRole::Text, &incident.modelling_notes().join(" "));
     sheet.gap();

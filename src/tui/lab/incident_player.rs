@@ -256,6 +256,14 @@ impl IncidentPlayer {
 }
 
 impl Lab {
+    /// Returns whether an incident's story is in front, and not a text page or a selected step.
+    pub(in crate::tui) fn is_telling_story(&self) -> bool {
+        let is_story = |it: &IncidentPlayer| {
+            matches!(it.page, Page::Cascade | Page::Chart | Page::Summary) && it.selected.is_none()
+        };
+        self.user_controls_time() && self.incident.shown().is_some_and(is_story)
+    }
+
     #[cfg(feature = "terminal")]
     pub(crate) fn tell_briefly(&mut self, is_brief: bool) {
         if let Some(player) = self.incident.shown_mut() {

@@ -40,7 +40,9 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
             let (has_steps, is_over) = incident::progress(player, lab);
             let compare = one(Action::Compare, "compare", "Compares the outage with a what-if.");
             let retold = one(Action::Observe, "other account", "Shows a second account of it.");
+            let goes_on = lab.is_telling_story() && player.page != Page::Summary;
             let offers = [
+                goes_on.then(|| one(Action::Open, "next", "Goes on with the story.")),
                 (!is_over).then(|| {
                     one(Action::Run, if lab.running { "pause" } else { "run" }, "Runs or pauses.")
                 }),

@@ -403,3 +403,18 @@ fn any_minute_is_shown_before_it_is_simulated() {
     let session = state.lab.as_ref().expect("it is open").session();
     assert!(session.clock().0 < 1_000_000 && session.commands().is_empty());
 }
+
+#[test]
+#[ignore = "slow"]
+fn enter_tells_the_whole_story_and_the_article_is_among_the_sources() {
+    let (mut state, mut stepped) = (replay(), replay());
+    let shown = |state: &mut State| crate::common::text(state, 80, 24);
+    while !shown(&mut stepped).contains("CONCLUSIONS") {
+        press(&mut state, "enter");
+        press(&mut stepped, "]");
+        assert_eq!(shown(&mut state), shown(&mut stepped));
+    }
+    assert!(!shown(&mut state).contains("DIFFER"));
+    press(&mut state, "d");
+    assert!(shown(&mut state).contains("Failure Taxonomy"));
+}
