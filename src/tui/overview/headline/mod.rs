@@ -261,8 +261,8 @@ fn election(summary: &RunSummary<'_>) -> String {
     }
 }
 
-fn unnoticed() -> String {
-    "No other node has noticed.".to_owned()
+fn unnoticed(summary: &RunSummary<'_>) -> String {
+    if summary.moment.scene.nodes.len() > 1 { "No other node has noticed." } else { "" }.to_owned()
 }
 
 fn next_timeout(summary: &RunSummary<'_>) -> Option<String> {
@@ -288,7 +288,7 @@ fn reaction(summary: &RunSummary<'_>) -> String {
             next_timeout(summary).filter(|_| hits_leader && is_silent && !summary.is_playing)
         })
         .unwrap_or_else(|| {
-            if run.flow.is_some() || is_known { client_impact(run) } else { unnoticed() }
+            if run.flow.is_some() || is_known { client_impact(run) } else { unnoticed(summary) }
         })
 }
 

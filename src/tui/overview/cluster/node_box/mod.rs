@@ -309,6 +309,13 @@ impl<'a> Nodes<'a> {
             if is_load { (Vec::new(), None) } else { self.fault_names(node, room) };
         let mut heading = self.heading(node, size);
         let mut lines = self.state(node, room, rows.max(1));
+        if let Some(domains) = self.failure_domains(node, room) {
+            let evidence: Vec<Spans> =
+                [domains].into_iter().chain(self.crashes(node, room)).collect();
+            lines.truncate(rows.saturating_sub(evidence.len()));
+            lines.splice(..0, evidence);
+            return Card { lines, fault, place: String::new(), ..heading };
+        }
         if rows == 0 && !self.has_facts() {
             let parts = self.brief_state(node).join(&(StyleRole::Text, " ".to_owned()));
             lines = vec![
@@ -347,6 +354,11 @@ impl<'a> Nodes<'a> {
 
     /// Returns a card for a list, which shows as many of its lines as fit in a row.
     pub fn row(&self, node: &NodeSnapshot) -> Card {
+        if let Some(domains) = self.failure_domains(node, ROW_PART) {
+            let lines = [domains].into_iter().chain(self.crashes(node, ROW_PART)).collect();
+            let fault = self.fault_names(node, ROW_PART).0;
+            return Card { lines, fault, place: String::new(), ..self.heading(node, Size::ZERO) };
+        }
         let mut lines = self.notes(node, ROW_PART);
         lines.extend(self.brief_state(node));
         lines.extend(self.state(node, ROW_PART, 1).into_iter().filter(|_| self.has_facts()));

@@ -4,7 +4,7 @@ use super::{Nodes, append_right, first_fitting};
 use crate::lab::assessment::{BACKLOG_MIN, FaultEffect};
 use crate::oracles::Subject;
 use crate::oracles::finding::format_count;
-use crate::sim::{NodeSnapshot, ProcessState, Role};
+use crate::sim::{EventKind, Instant, NodeSnapshot, ProcessState, Role};
 use crate::tui::widgets::event_glyphs::span;
 use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
@@ -39,6 +39,30 @@ impl Nodes<'_> {
         // In a healthy cluster too, one node is the last to decide.
         let style = if lag > 1 { StyleRole::Error } else { StyleRole::Text };
         first_fitting(&[&wordings[0], &wordings[1]], room, style)
+    }
+
+    /// Returns a node's zone and version, if an open question may turn on what nodes share.
+    pub(super) fn failure_domains(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        let run = self.summary.moment;
+        let place = run.scene.places.get(node.address.index()).filter(|it| !it.zone.is_empty())?;
+        (self.is_question_open && run.session.scenario().versions.is_some()).then_some(())?;
+        let wordings = [", version ", ", v", " v"]
+            .map(|it| format!("zone {}{it}{}", place.zone, place.version));
+        first_fitting(&wordings.each_ref().map(String::as_str), room, StyleRole::Text)
+    }
+
+    /// Says when a node crashed, or how often. That tells one cause from several, and from a crash loop.
+    pub(super) fn crashes(&self, node: &NodeSnapshot, room: usize) -> Option<Spans> {
+        let records = self.summary.moment.session.newest_records();
+        let mut crashes = records.filter(|it| {
+            it.who == Some(node.address) && matches!(it.what, EventKind::Life(ProcessState::Down))
+        });
+        let at = span(crashes.next()?.at.since(Instant::ZERO));
+        let wordings = match crashes.count() + 1 {
+            1 => [format!("crashed at {at}"), format!("at {at}")],
+            count => [format!("crashed {count} times"), format!("{count} crashes")],
+        };
+        first_fitting(&[&wordings[0], &wordings[1]], room + 2, StyleRole::Text)
     }
 
     /// Lists what is unusual about a node, most important first.
