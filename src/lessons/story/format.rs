@@ -9,6 +9,7 @@ use crate::faults::FaultSpec;
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
 use crate::lessons::format::ScenarioRef;
 use crate::sim::Span;
+use crate::sim::rng::mix;
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename = "Lesson", deny_unknown_fields)]
@@ -142,7 +143,7 @@ pub(crate) enum Member {
     MapOf(Vec<String>),
     /// The chart of an incident so far, beneath its map if there is room.
     History,
-    /// The steps of an incident so far by class, and how its sources differ from a second account.
+    /// The steps of an incident so far by class, and its conclusions once it is over.
     Cascade,
     Hierarchy,
     /// Failure models with a note on each, drawn inside those that include them.
@@ -212,6 +213,8 @@ pub(crate) enum Series {
     Served,
     Failed,
     Slow,
+    /// The attempts that an open circuit breaker of a service graph has stopped.
+    Stopped,
 }
 
 /// A figure of a failure detector.
@@ -426,6 +429,12 @@ impl Story {
     pub fn beats(&self) -> impl Iterator<Item = (Place, &Beat)> {
         let steps = self.steps.iter().enumerate();
         steps.flat_map(|(k, step)| step.beats.iter().enumerate().map(move |(j, it)| ((k, j), it)))
+    }
+
+    /// Returns a hash of where the decisions are, which tells whether a saved position still holds.
+    pub fn outline_hash(&self) -> u64 {
+        let keys: Vec<String> = self.beats().map(|it| it.1.key().unwrap_or_default()).collect();
+        keys.join(",").bytes().fold(1, |hash, byte| mix(hash ^ u64::from(byte)))
     }
 
     /// Lists the words that the beats introduce in bold. A reply cannot, since it may never be seen.

@@ -28,6 +28,11 @@ pub(crate) struct Timeline {
     pub states: Vec<(Instant, ProcessState)>,
     /// The faults that the lesson names.
     pub faults: Vec<(Instant, String)>,
+    /// The silences at which phi reaches 1, 2 and 3. Empty unless the lesson shows phi.
+    pub levels: Vec<Span>,
+    /// When the detector's clock has jumped past its timeout, with the silence that it then measured.
+    /// Like `faults`, this gives the cause away.
+    pub jumps: Vec<(Instant, Span)>,
 }
 
 /// Returns the last value that was set by `at`.
@@ -105,6 +110,10 @@ impl HeartbeatLog {
         if line.timeouts.last().is_none_or(|it| it.1 != detection.timeout) {
             line.timeouts.push((last, detection.timeout));
         }
+        let has_jumped = detection.silence > now.since(last) + detection.timeout;
+        if has_jumped && line.jumps.last().is_none_or(|it| it.0 < last) {
+            line.jumps.push((now, detection.silence));
+        }
         let duration = |id, label, span: Option<Span>| {
             let text = span.map(durations::span).unwrap_or_default();
             Line { values: DURATION, ..Line::new(id, label, Cell::plain(text), 6) }
@@ -130,7 +139,12 @@ impl HeartbeatLog {
         };
         let detector = Actor::new("detector", shows.iter().filter_map(reading).collect());
         let mut timeline = Timeline { now, ..line.clone() };
-        if !shows.contains(&Reading::Timeout) {
+        if shows.contains(&Reading::Phi) {
+            timeline.levels = detection.levels.into();
+        }
+        // The timeout explains when a crash was noticed, but would spoil a prediction of that.
+        let is_noticed = shows.contains(&Reading::Noticed) && line.noticed_after().is_some();
+        if !shows.contains(&Reading::Timeout) && !is_noticed {
             timeline.timeouts.clear();
         }
         if !shows.iter().any(|it| matches!(it, Reading::Mistakes | Reading::Noticed)) {
@@ -138,6 +152,7 @@ impl HeartbeatLog {
         }
         if !shows.contains(&Reading::Faults) {
             timeline.faults.clear();
+            timeline.jumps.clear();
         }
         (timeline, detector)
     }

@@ -10,11 +10,13 @@ use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{decisions, message_label};
 use crate::lab::trace_queries::exchanges::{self, End, Exchange, Passage, What};
+use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::protocols::facts::TimerPurpose;
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::client::{ANSWER, CALL};
 use crate::sim::{
-    Address, DecisionKind, EventId, EventKind, MessageSummary, Outcome, Record, Refusal,
+    Address, DecisionKind, EventId, EventKind, Instant, MessageSummary, Outcome, ProtocolEvent,
+    Record, Refusal,
 };
 
 /// The most rows that a scene keeps, which is more than any screen shows.
@@ -27,6 +29,10 @@ pub(super) struct Messages {
     pub labels: BTreeSet<String>,
     /// The words that a `show` move has put in place of the cast's.
     pub words: Vec<String>,
+    /// The words that have chosen a message of the latest moves.
+    pub wanted: BTreeSet<String>,
+    /// When each node last received a message from one that is `Unseen`.
+    heard: BTreeMap<Address, Instant>,
     /// The traffic to leave out, unless it is lost.
     pub background: Option<Background>,
     /// The requests that have been sent at least once.
@@ -84,6 +90,7 @@ fn refusal_words(why: Refusal) -> String {
 impl Messages {
     pub fn age(&mut self) {
         self.rows.iter_mut().for_each(|row| row.is_new = false);
+        self.wanted.clear();
     }
 
     /// Adds a note about an actor. It comes before what the actor has sent since `first`, because
@@ -104,15 +111,17 @@ impl Messages {
             && (is_delayed(last), last.trouble) == (is_delayed(&row), row.trouble)
             && row.to.first().is_some_and(|new| last.to.iter().all(|it| it.0 != new.0))
         {
+            last.chosen_by.append(&mut row.chosen_by);
             return last.to.append(&mut row.to);
         }
         self.rows.push(row);
         self.rows.drain(..self.rows.len().saturating_sub(ROWS_MAX));
     }
 
-    fn is_chosen(&self, step: &Step, name: &str, row: &Row, from: Address) -> bool {
+    /// Lists the words that choose a row.
+    fn choosing(&self, step: &Step, name: &str, row: &Row, from: Address) -> Vec<String> {
         let to = if let What::Message(it) = row.what { Some(it.to) } else { None };
-        let matches = |filter: &String| {
+        let matches = |filter: &&String| {
             let (words, ends) = split_ends(filter);
             let is = |wanted: &str, who: Option<Address>| {
                 wanted == "*" || who.is_some_and(|it| it.to_string() == wanted)
@@ -121,11 +130,22 @@ impl Messages {
                 && ends.is_none_or(|ends| is(ends[0], Some(from)) && is(ends[1], to))
         };
         if !self.words.is_empty() {
-            return self.words.iter().any(matches);
+            return self.words.iter().filter(matches).cloned().collect();
         }
-        step.cast
+        let lists = step
+            .cast
             .iter()
-            .any(|it| matches!(it, Member::Messages(words) if words.iter().any(matches)))
+            .filter_map(|it| if let Member::Messages(words) = it { Some(words) } else { None });
+        lists.flatten().filter(matches).cloned().collect()
+    }
+
+    /// Ends the latest arrow from one node to another short of its receiver, which has rejected it.
+    fn reject(&mut self, source: Source<'_>, from: Address, to: Address) -> Option<()> {
+        let (from, to) = source.index(from).zip(source.index(to))?;
+        let row = self.rows.last_mut().filter(|it| it.from == from && it.trouble.is_some())?;
+        row.to.iter_mut().find(|it| it.0 == to)?.1 = Some(DropPoint::Receiver);
+        "rejected".clone_into(&mut row.remark);
+        Some(())
     }
 
     /// Lists the chosen messages that a rule holds back. They are still on their way.
@@ -143,7 +163,8 @@ impl Messages {
                 ..Row::new(from, vec![(to, None)], label.text)
             };
             let name = label_to_choose(&it.detail, &row.label);
-            rows.extend(self.is_chosen(source.step, &name, &row, it.from).then_some(row));
+            let chosen_by = self.choosing(source.step, &name, &row, it.from);
+            rows.extend((!chosen_by.is_empty()).then_some(Row { chosen_by, ..row }));
         }
         rows
     }
@@ -195,6 +216,7 @@ impl Messages {
         match (&record.what, what) {
             (EventKind::Fired { timer }, _) if TimerPurpose::is_timeout(timer) => {
                 "timeout".clone_into(&mut row.label);
+                row.silence = self.heard.remove(&who).map(|it| record.at.since(it));
             }
             (_, What::Leads | What::Timeout) => return None,
             (
@@ -235,16 +257,27 @@ impl Messages {
 
     /// Adds a row for a record, if the cast has its message or event and both of its ends.
     pub fn observe(&mut self, source: Source<'_>, record: &Record) -> Option<()> {
-        if let EventKind::Sent { detail, .. } = record.what
-            && detail.kind == &CALL
-        {
-            self.sent.entry((record.who?, detail.values[0])).or_insert(record.id);
+        match record.what {
+            EventKind::Sent { detail, .. } if detail.kind == &CALL => {
+                self.sent.entry((record.who?, detail.values[0])).or_insert(record.id);
+            }
+            EventKind::Delivered { from, .. } if source.is_unseen(from) => {
+                self.heard.insert(record.who?, record.at);
+            }
+            EventKind::Noted(ProtocolEvent::Contained { by: "update signature", from }) => {
+                self.reject(source, from, record.who?);
+            }
+            _ => {}
         }
         let (who, mut row, name) = self.read(source, record)?;
         if source.actors.iter().any(|it| it.id == "store") && self.is_sent_on(record) {
             return None;
         }
-        let is_chosen = self.is_chosen(source.step, &name, &row, who);
+        row.chosen_by = self.choosing(source.step, &name, &row, who);
+        let is_chosen = !row.chosen_by.is_empty();
+        if matches!(row.what, What::Message(_)) {
+            self.wanted.extend(row.chosen_by.clone());
+        }
         self.labels.extend(is_chosen.then(|| row.label.clone()).into_iter().chain([name]));
         row.from = source.index(who)?;
         let is_shown = match row.what {

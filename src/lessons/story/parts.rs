@@ -48,7 +48,8 @@ impl Part {
             Part::Zone => Values::Zone,
             Part::Version => Values::Version,
             Part::Fault => Values::Fault,
-            Part::Memory | Part::Disk => VALUE,
+            Part::Memory => VALUE,
+            Part::Disk => Values::OneOf(&["@", "other value", "empty", "commit"]),
             Part::Result => RESULT,
             Part::Log => Values::ListOf(&["@", "(@)", "other value", "(other value)", "empty"]),
             Part::Vote => Values::OneOf(&["n#, term #", "none"]),
@@ -208,12 +209,14 @@ impl<'a> Reader<'a> {
         };
         let volatile = match part {
             Part::Disk => {
-                return Some(labelled(
-                    "disk",
-                    self.value(storage()?.on_disk.get(&KEY).copied()),
-                    5,
-                ));
+                let stored = storage()?;
+                let text = match stored.has_commit {
+                    Some(has_commit) => if has_commit { "commit" } else { EMPTY }.to_owned(),
+                    None => self.value(stored.on_disk?.get(&KEY).copied()),
+                };
+                return Some(labelled("disk", text, 5));
             }
+            Part::Vote | Part::Voted if storage()?.on_disk.is_none() => return None,
             Part::Vote => {
                 let vote =
                     storage()?.vote.map(|(node, term)| format!("{node}, {} {term}", words.epoch));
@@ -239,7 +242,7 @@ impl<'a> Reader<'a> {
             Part::Health => return Some(labelled("check", self.verdict(node), 5)),
             Part::Role => Line::new("role", "", Cell::plain(words.role(status.glance.role)), ROLE),
             Part::Term => Line::new("term", words.epoch, Cell::plain(status.glance.epoch), 2),
-            Part::Log => labelled("log", letters(&storage()?.log), 5),
+            Part::Log => labelled("log", letters(&storage()?.log?), 5),
             Part::Memory => labelled("memory", self.memory(node)?, 5),
             Part::Queue => labelled("queue", status.inbox, NUMBER),
             Part::Timer => {
@@ -305,7 +308,7 @@ impl<'a> Reader<'a> {
 
     /// Returns the latest write in a node's log.
     pub fn last_entry(&self, node: Address) -> Option<String> {
-        Some(self.value(Some(self.session.storage(&self.scene, node)?.log.last()?.0)))
+        Some(self.value(Some(self.session.storage(&self.scene, node)?.log?.last()?.0)))
     }
 
     fn of_all(&self, part: &Part) -> Option<Line> {

@@ -13,7 +13,7 @@ use crate::lab::trace_queries::exchanges::What;
 use crate::lab::trace_queries::node_states::Lasting;
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::lab::trace_queries::standing::Standing;
-use crate::sim::{Address, EventId, ProcessState};
+use crate::sim::{Address, EventId, ProcessState, Span};
 
 pub(crate) const STAGES: [&str; 3] = ["fault", "error", "failure"];
 /// What the target of an incident's gauge starts with.
@@ -38,6 +38,8 @@ pub(crate) struct Scene {
     pub actors: Vec<Actor>,
     /// `None` if the cast has no messages.
     pub rows: Option<Vec<Row>>,
+    /// The words of the cast that have chosen a message of the latest moves, whether or not it has a row.
+    pub wanted: BTreeSet<String>,
     pub chart: Option<Chart>,
     pub curve: Option<Curve>,
     /// With this, the only actor is the failure detector.
@@ -153,6 +155,10 @@ pub(crate) struct Row {
     pub at: EventId,
     pub what: What,
     pub trouble: Option<Trouble>,
+    /// For a timeout, how long the actor had heard nothing, if the silent node is `Unseen`.
+    pub silence: Option<Span>,
+    /// The words of the cast that have chosen it.
+    pub chosen_by: Vec<String>,
     /// Whether it belongs to the latest moves.
     pub is_new: bool,
 }
@@ -212,6 +218,8 @@ impl Row {
             at: EventId(0),
             what: What::Other,
             trouble: None,
+            silence: None,
+            chosen_by: Vec::new(),
             is_new: true,
         }
     }

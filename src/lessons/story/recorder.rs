@@ -212,11 +212,14 @@ impl Recorder {
                 if view != View::Sequence || is_idle || !is_new {
                     continue;
                 }
-                let text =
-                    match last.filter(|it| line.is_state && !["", EMPTY].contains(&&*it.value())) {
-                        Some(last) => format!("{} → {value}", last.text()),
-                        None => line.text(),
-                    };
+                let had_value = |it: &Line| it.is_state && !["", EMPTY].contains(&&*it.value());
+                let text = match (&line.cell, last.filter(|it| line.is_state && had_value(it))) {
+                    (Cell::Votes { have, needed, label }, _) if !label.is_empty() => {
+                        format!("{have} of {needed} {label}")
+                    }
+                    (_, Some(last)) => format!("{} → {value}", last.text()),
+                    (_, None) => line.text(),
+                };
 
                 let row = Row::new(from, Vec::new(), text);
                 self.messages.add_change(Row { part: Some(id), stage: line.stage, ..row }, first);
@@ -349,6 +352,7 @@ impl Recorder {
         self.conditions.add_chain(session, step, &self.faults, &mut scene);
         self.note_changes(step.view, first, &mut scene.actors);
         if has_rows {
+            scene.wanted.clone_from(&self.messages.wanted);
             scene.rows = Some([self.messages.rows.clone(), held.unwrap_or_default()].concat());
         }
         self.conditions.add_marks(step, &mut scene);

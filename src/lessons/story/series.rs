@@ -5,7 +5,11 @@ use super::format::Series;
 use super::picture::Chart;
 use crate::lab::Session;
 use crate::lab::session::request_log::AttemptEvent;
-use crate::sim::{Instant, Span};
+use crate::sim::{CallEvent, CallFailure, EventKind, Instant, Record, Span};
+
+fn is_stopped(record: &Record) -> bool {
+    matches!(record.what, EventKind::Call(CallEvent::Failed { why: CallFailure::BreakerOpen, .. }))
+}
 
 impl Series {
     pub(super) const fn name(self) -> &'static str {
@@ -15,6 +19,7 @@ impl Series {
             Series::Served => "served",
             Series::Failed => "failed",
             Series::Slow => "slow",
+            Series::Stopped => "stopped",
         }
     }
 
@@ -27,6 +32,10 @@ impl Series {
             Series::Served => log.counts(since, next).served().into(),
             Series::Failed => log.counts(since, next).failed().into(),
             Series::Slow => log.counts(since, next).slow.into(),
+            Series::Stopped => {
+                let records = session.newest_records().take_while(|it| it.at >= since);
+                records.filter(|it| is_stopped(it)).count() as u64
+            }
         }
     }
 

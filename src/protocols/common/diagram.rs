@@ -269,17 +269,23 @@ pub(crate) struct Detection {
     /// The silence after which it suspects the subject.
     pub timeout: crate::sim::Span,
     pub phi: String,
+    /// The silence so far, by the observer's own clock.
+    pub silence: crate::sim::Span,
+    /// The silences at which phi reaches 1, 2 and 3.
+    pub levels: [crate::sim::Span; 3],
 }
 
-/// What a node has in its log and on its disk.
-#[derive(Clone, Debug)]
+/// What a node has in its log and on its disk. What its protocol does not report is `None`.
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Storage {
     /// The value of each write in the log, and whether the node knows that it is committed.
-    pub log: Vec<(u64, bool)>,
+    pub log: Option<Vec<(u64, bool)>>,
     /// The latest value of each key that a power loss would leave.
-    pub on_disk: std::collections::BTreeMap<u64, u64>,
+    pub on_disk: Option<std::collections::BTreeMap<u64, u64>>,
     /// The vote on the disk, and its term.
     pub vote: Option<(Address, u64)>,
+    /// Whether a coordinator has a commit on its disk that a participant has yet to acknowledge.
+    pub has_commit: Option<bool>,
 }
 
 /// A moment of a run, as far as a diagram needs it.

@@ -7,14 +7,14 @@ use super::message::Message;
 use super::message::PRE_PREPARE;
 use super::message::{Digest, Request};
 use crate::mechanisms::rules;
-use crate::protocols::common::diagram::Moment;
+use crate::protocols::common::diagram::{Moment, Storage};
 use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{
     Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Payload, Purpose, Tally};
 use crate::sim::names::{Contents, Item};
-use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
+use crate::sim::{EventKind, MessageSummary, Op, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Primary, Role::Backup],
@@ -32,11 +32,23 @@ pub(crate) static FACTS: Facts = Facts {
     rules: &[rules::MATCHING_REPLIES],
     deciding_fields: &["view"],
     epoch,
+    storage,
     topic,
     waits: &[("view timeout", "the primary")],
     topic_words: ["a view change", "the heartbeats"],
     ..Facts::NEUTRAL
 };
+
+/// Returns the writes that a replica has committed since its stable checkpoint.
+fn storage(moment: &Moment<'_>, node: u16) -> Option<Storage> {
+    let states = moment.states::<super::Pbft>()?;
+    let requests = states.state(node).slots.values().filter_map(|it| it.decided.as_ref()?.request);
+    let writes = requests.filter_map(|it| match it.value().1 {
+        Op::Write { value, .. } => Some((value, true)),
+        Op::Read { .. } => None,
+    });
+    Some(Storage { log: Some(writes.collect()), ..Storage::default() })
+}
 
 fn topic(record: &Record) -> Option<Topic> {
     let seq = match &record.what {

@@ -15,6 +15,28 @@ fn rounded(phi: f64) -> Option<String> {
     (level < 100.0).then(|| format!("{level:.1}"))
 }
 
+/// Finds the silence at which `phi` reaches a level, to the millisecond and up to an hour.
+fn silence_at(level: f64, phi: impl Fn(Span) -> f64) -> Span {
+    let (mut below, mut above) = (Span::ZERO, Span::secs(3_600));
+    while above - below > Span::millis(1) {
+        let middle = Span(below.0.midpoint(above.0));
+        if phi(middle) < level {
+            below = middle;
+        } else {
+            above = middle;
+        }
+    }
+    above
+}
+
+/// Abbreviates a list of nodes, as in `n2+1`.
+fn first_and_count(nodes: &[Address]) -> Option<String> {
+    nodes.split_first().map(|(first, others)| match others.len() {
+        0 => first.to_string(),
+        more => format!("{first}+{more}"),
+    })
+}
+
 /// Describes the gap between heartbeats that the detector allows for.
 fn allowance(peer: &Peer, pause: Span) -> String {
     let mean = format_duration(Span(peer.window.mean_us() as u64));
@@ -58,6 +80,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             subject: Address::Node(subject),
             timeout: patience,
             phi: level.clone(),
+            silence,
+            levels: [1.0, 2.0, 3.0].map(|level| silence_at(level, phi)),
         }),
     };
 
@@ -72,11 +96,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     };
     let expected = allowance(peer, spec.acceptable_pause);
     let facts = |node: u16| {
-        let suspects: Vec<_> = states.state(node).suspects().collect();
-        let suspects = suspects.split_first().map(|(first, others)| match others.len() {
-            0 => first.to_string(),
-            more => format!("{first}+{more}"),
-        });
+        let suspects = first_and_count(&states.state(node).suspects().collect::<Vec<_>>());
         let phi = states.state(node).peer(subject).map(|peer| {
             let phi = rounded(judge.exact(silence_of(node, peer), &peer.window));
             Cell::plain(phi.unwrap_or_else(|| "100+".to_owned()))
@@ -90,7 +110,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         title: format!("Phi of n{subject}, as n{observer} computes it"),
         body: Body::Curve(curve),
         caption: format!(
-            "Phi is {level} after {} of silence; it allows for {expected}. {verdict}",
+            "Phi is {level} after {} of silence; it expects {expected}. {verdict}",
             format_duration(silence)
         ),
         cards: moment.cards(facts),

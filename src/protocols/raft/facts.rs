@@ -65,8 +65,9 @@ fn storage(moment: &Moment<'_>, node: u16) -> Option<Storage> {
         .zip(1..)
         .filter_map(|(it, index)| Some((write(it)?.1, index <= state.commit)));
     Some(Storage {
-        log: log.collect(),
-        on_disk: disk.iter().flat_map(|it| it.log.iter()).filter_map(write).collect(),
+        log: Some(log.collect()),
+        has_commit: None,
+        on_disk: Some(disk.iter().flat_map(|it| it.log.iter()).filter_map(write).collect()),
         vote: disk.and_then(|it| Some((it.vote?, it.term))),
     })
 }

@@ -3,6 +3,7 @@
 use std::any::Any;
 
 use super::message::Message;
+use crate::protocols::common::diagram::{Moment, Storage};
 use crate::protocols::common::topic::Topic;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose};
 use crate::protocols::message_facts::{MessageFacts, Payload, Purpose, Tally};
@@ -16,6 +17,7 @@ pub(crate) static FACTS: Facts = Facts {
     reads_clock: false,
     notices,
     runs_transactions: true,
+    storage,
     timers: &[
         ("vote timeout", TimerPurpose::Votes),
         ("decision timeout", TimerPurpose::Silence),
@@ -34,6 +36,13 @@ pub(crate) static FACTS: Facts = Facts {
 /// Every node has all the data, so a read needs only one.
 pub(crate) fn quorum(nodes: u16) -> Quorum {
     Quorum { to_read: 1, ..Quorum::of_all(nodes, nodes.into()) }
+}
+
+fn storage(moment: &Moment<'_>, node: u16) -> Option<Storage> {
+    let states = moment.states::<super::TwoPhaseCommit>()?;
+    let has_commit = states.stable(node).is_some_and(|it| !it.committed.is_empty());
+    (states.protocol().spec.coordinator == Address::Node(node))
+        .then(|| Storage { has_commit: Some(has_commit), ..Storage::default() })
 }
 
 fn notices(record: &Record) -> Option<Notice> {

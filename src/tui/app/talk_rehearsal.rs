@@ -266,6 +266,7 @@ fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<Surprise>> {
         if drawn.overflows || text.contains('…') {
             found.push(Surprise::Warning(format!("it does not fit {}x{}", SCREEN.0, SCREEN.1)));
         }
+        found.extend(drawn.omitted.iter().map(|word| Surprise::Warning(format!("the cast asks for `{word}`, but no such message is drawn; put both of its ends in the cast, ask for fewer messages, or use `view: Sequence`"))));
         if drawn.has_hidden_message {
             let text = "a message has no room for its label; use `view: Sequence`";
             found.push(Surprise::Warning(text.to_owned()));

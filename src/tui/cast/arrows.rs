@@ -39,6 +39,14 @@ const fn ink(trouble: Option<Trouble>) -> Ink {
     Ink { line, label }
 }
 
+/// Lists the rows that have one of these arrows.
+pub(super) fn drawn<'a>(scene: &'a Scene, packets: &'a [Packet]) -> impl Iterator<Item = &'a Row> {
+    let is_drawn = |row: &&Row| {
+        packets.iter().any(|it| it.from == row.from && it.labels.contains(&marked(row, &row.label)))
+    };
+    scene.rows.iter().flatten().filter(is_drawn)
+}
+
 /// Lists the latest messages, of which the newest has covered `percent` of its way. Only the last
 /// `lanes` between two cards fit, and a repeated message is drawn once.
 pub(super) fn packets(scene: &Scene, percent: u16, lanes: usize) -> Vec<Packet> {

@@ -355,6 +355,8 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, area: Rect) -> u16 {
     let lanes = if let [one, _] = &stage.cards[..] { (one.size.height - 2).min(4) } else { 2 };
     stage.packets = arrows::packets(cards.scene, painter.percent, lanes.into());
     let drawing = stage.draw(&seating, painter.canvas);
+    let drawn = arrows::drawn(cards.scene, &stage.packets);
+    painter.anchors.drawn_words.extend(drawn.flat_map(|it| it.chosen_by.clone()));
     let has_seats = cards.scene.actors.iter().any(|it| it.seat.is_some());
     painter.anchors.overflows |= !seating.fits() || has_seats && !seating.is_grid;
     // The card of a client with a result says what its messages are.

@@ -56,12 +56,45 @@ impl Plot<'_> {
         silences.max().unwrap_or_default()
     }
 
+    /// Draws one column of a horizontal line.
+    fn draw_level(&self, painter: &mut Painter<'_, '_>, x: u16, level: Span) {
+        let glyph = LEVELS[usize::from((self.eighths(level) - 1) % 8 / 2)];
+        painter.canvas.glyph(x, self.row(level), glyph, StyleRole::Accent);
+    }
+
+    fn draw_phi_levels(&self, painter: &mut Painter<'_, '_>) {
+        for (level, phi) in self.line.levels.iter().zip(1..).filter(|it| *it.0 <= self.line.top) {
+            (self.area.left()..self.area.right()).for_each(|x| self.draw_level(painter, x, *level));
+            painter.put(
+                (self.area.right() + 1, self.row(*level)),
+                &format!("phi {phi}"),
+                StyleRole::Accent,
+            );
+        }
+    }
+
+    /// Draws what the detector measured after its clock jumped, up to the next heartbeat.
+    fn draw_jumps(&self, painter: &mut Painter<'_, '_>) {
+        for &(at, silence) in &self.line.jumps {
+            let end = self.line.arrivals.iter().find(|it| **it > at).unwrap_or(&self.line.now);
+            let Some((first, last)) = self.column(at).zip(self.column(*end)) else { continue };
+            for x in first..=last {
+                painter.canvas.bar(self.area, x, self.eighths(silence).into(), STAGE_INKS[1]);
+            }
+            let label = match silence.0 / Span::secs(60).0 {
+                ..10 => format!("▲ measured: {}", durations::span(silence)),
+                minutes => format!("▲ measured: {minutes} min"),
+            };
+            painter.canvas.put(last + 2, self.area.y, &label, STAGE_INKS[1]);
+        }
+    }
+
     fn draw(&self, painter: &mut Painter<'_, '_>) {
         let (line, area) = (self.line, self.area);
+        self.draw_phi_levels(painter);
         for x in area.left()..area.right() {
             if let Some(timeout) = line.timeout(self.time(x)).filter(|it| *it <= line.top) {
-                let level = LEVELS[usize::from((self.eighths(timeout) - 1) % 8 / 2)];
-                painter.canvas.glyph(x, self.row(timeout), level, StyleRole::Accent);
+                self.draw_level(painter, x, timeout);
             }
             if self.time(x) >= line.now {
                 continue;
@@ -85,6 +118,7 @@ impl Plot<'_> {
         if let Some(timeout) = line.timeout(line.now).filter(|it| *it <= line.top) {
             painter.put((area.right() + 1, self.row(timeout)), "timeout", StyleRole::Accent);
         }
+        self.draw_jumps(painter);
         for (x, name) in line.faults.iter().filter_map(|it| Some((self.column(it.0)?, &it.1))) {
             // The name is on the left, since the silence that a fault causes is on the right.
             let text = format!("{name} ▼");

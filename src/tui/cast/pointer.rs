@@ -30,6 +30,8 @@ pub(crate) struct Anchors {
     pub overflows: bool,
     /// Whether there is a message that has no room for its label.
     pub has_hidden_message: bool,
+    /// The words of the cast for which a message is drawn.
+    pub drawn_words: Vec<String>,
 }
 
 /// What has been pointed at.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use ratatui::layout::Rect;
 
 use super::{Painter, STAGE_INKS, arrows, width};
+use crate::lab::text::durations;
 use crate::lab::trace_queries::exchanges::{self, What};
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::lessons::story::picture::{self, Scene};
@@ -13,6 +14,7 @@ use crate::tui::widgets::sequence::order::Entry;
 use crate::tui::widgets::sequence::{
     Bar, Emphasis, End, Fate, Leg, Lifeline, Options, Row, Sequence, Shape, Spacing,
 };
+use crate::tui::widgets::theme::StyleRole;
 
 /// The room for notes to the left of the first lifeline and to the right of the last.
 const MARGINS: [u16; 2] = [11, 17];
@@ -79,7 +81,20 @@ fn read(scene: &Scene) -> (Sequence, Vec<Vec<usize>>) {
     };
     let mut sequence =
         Sequence { lifelines: scene.actors.iter().map(heading).collect(), ..Sequence::default() };
-    let sources = sequence.arrange(&rows.iter().enumerate().map(entry).collect::<Vec<_>>());
+    let mut sources = sequence.arrange(&rows.iter().enumerate().map(entry).collect::<Vec<_>>());
+    // Rows are evenly spaced, so a long silence needs some of its own.
+    for index in (0..sources.len()).rev() {
+        let Some(timeout) = sources[index].first().map(|it| &rows[*it]) else { continue };
+        let Some(silence) = timeout.silence else { continue };
+        let row = |shape, text| Row::new(timeout.at.0, timeout.from, shape, text);
+        let note = row(
+            Shape::Note(Some('┊'), StyleRole::Title),
+            format!("{} silent", durations::span(silence)),
+        );
+        let fold = row(Shape::Fold, String::new());
+        sequence.rows.splice(index..index, [fold.clone(), note, fold]);
+        sources.splice(index..index, vec![Vec::new(); 3]);
+    }
     (sequence, sources)
 }
 
@@ -120,6 +135,8 @@ pub(super) fn draw(painter: &mut Painter<'_, '_>, rows_expected: usize, area: Re
         painter.anchors.add(painter.index, actor.id.clone(), name);
     }
     for (index, at) in drawing.rows {
+        let words = sources[index].iter().flat_map(|it| rows(scene)[*it].chosen_by.clone());
+        painter.anchors.drawn_words.extend(words);
         let Some(row) = sources[index].first().map(|it| &rows(scene)[*it]) else { continue };
         let state = format!("{}.state", scene.actors[row.from].id);
         if let Some(id) = row.part.clone().or(matches!(row.what, What::Life(_)).then_some(state)) {

@@ -1,5 +1,7 @@
 //! What a lesson and a slide share: a sentence, and the picture that it points at.
 
+use std::collections::BTreeSet;
+
 use ratatui::layout::Rect;
 
 use crate::lessons::story::format::Member;
@@ -27,6 +29,8 @@ pub(crate) struct Shortfall {
     pub height: u16,
     pub overflows: bool,
     pub has_hidden_message: bool,
+    /// The words of the cast that choose messages of which none is drawn.
+    pub omitted: BTreeSet<String>,
     pub missing: Vec<String>,
     /// The colour of each pointer.
     pub inks: Vec<StyleRole>,
@@ -110,11 +114,13 @@ impl Figure<'_> {
         }
         let pointers = if self.played_us.is_some() { &[][..] } else { &self.pointing.pointers };
         let pointed = anchors.point(&picture, pointers, canvas);
+        let wanted = picture.scenes.iter().flat_map(|it| &it.wanted);
         Shortfall {
             picture: Rect { height: height.min(area.height), ..area },
             height,
             overflows: anchors.overflows,
             has_hidden_message: anchors.has_hidden_message,
+            omitted: wanted.filter(|it| !anchors.drawn_words.contains(it)).cloned().collect(),
             missing: pointed.missing,
             inks: pointed.inks,
         }

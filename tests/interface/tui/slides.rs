@@ -89,6 +89,7 @@ fn each_check_of_a_slide_can_fail() {
         ("for n3](c1.result = waiting)", "for n3](n3.state = crashed)", "is marked wrong"),
         ("[It succeeds]", "[Healthy]", "gives the answer away"),
         ("\"crash n3\", ", "\"restart n3\", ", "crash: "),
+        ("Client(\"c1\", [Result]), ", "", "asks for `write`, but no such message is drawn"),
         ("Point at the three logs.", "", "no speaker notes"),
     ] {
         assert!(TEMPLATE.contains(right), "{right}");
@@ -115,7 +116,7 @@ fn a_mistake_is_reported_at_its_slide() {
 fn an_answer_is_told_only_once_the_run_has_shown_it() {
     let mut state = open("talk/blocking/3");
     assert_eq!(state.show.as_ref().unwrap().stop, TalkPosition::begins(2));
-    let is_told = |state: &mut State| ["✓", "keep their locks"].map(|it| words(state).contains(it));
+    let is_told = |state: &mut State| ["✓", "keep the key"].map(|it| words(state).contains(it));
     assert_eq!(is_told(&mut state), [false; 2]);
     let mut state = open("talk/silence/2");
     press(&mut state, "pagedown");
@@ -246,7 +247,8 @@ fn a_question_keeps_the_picture_and_a_new_run_is_announced() {
     let (before, asking) = (shown(TalkPosition::stands(1)), shown(TalkPosition::begins(2)));
     assert_eq!(before[1..25], asking[1..25]);
     assert!(
-        asking.concat().contains("holds a lock") && asking.concat().contains("What will n2 do?")
+        asking.concat().matches("locks  k1").count() == 2
+            && asking.concat().contains("What will n2 do?")
     );
     let is_new = [0, 1, 2, 3, 4].map(|it| shown(TalkPosition::stands(it))[0].contains("NEW RUN"));
     assert_eq!(is_new, [false, true, false, false, true]);
@@ -259,7 +261,7 @@ fn each_talk_ends_on_a_picture_and_its_homework() {
         ("silence", "ALARM"),
         ("blocking", "FAILURE blocked"),
         ("assumptions", "FAILURE disagreement"),
-        ("facebook-2021", "SOURCES DIFFER"),
+        ("facebook-2021", "CONCLUSIONS"),
     ] {
         let mut state = open(&format!("talk/{name}"));
         let talk = state.show.as_ref().unwrap().talk.clone();
@@ -301,4 +303,20 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
         assert!(!slide.contains("no faults"), "{slide}");
     }
     assert!(with_leftovers >= 5, "{with_leftovers}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_chart_of_the_facebook_talk_is_at_zero_where_its_headline_says_so() {
+    let mut state = open("talk/facebook-2021");
+    for (slide, is_down) in [(0, [false; 2]), (2, [false, true]), (4, [true; 2]), (8, [false; 2])] {
+        stand(&mut state, TalkPosition::stands(slide));
+        for (width, height) in [(100, 30), (120, 36), (200, 60)] {
+            let screen = text(&mut state, width, height);
+            let floors = screen.lines().filter(|it| it.contains(" 0%┤"));
+            let now: Vec<bool> =
+                floors.map(|it| it.trim_end_matches([' ', '·']).ends_with('▁')).collect();
+            assert_eq!(now, is_down, "{screen}");
+        }
+    }
 }
