@@ -41,6 +41,15 @@ pub const LESSONS: &[(&str, &str)] = &[
     ("name-no-successor", include_str!("../../lessons/n08-no-successor.ron")),
     ("name-two-at-once", include_str!("../../lessons/n09-two-at-once.ron")),
     ("name-busy-database", include_str!("../../lessons/n10-busy-database.ron")),
+    ("bad-disk", include_str!("../../lessons/b11-bad-disk.ron")),
+    ("break-false-suspicion", include_str!("../../lessons/b12-false-suspicion.ron")),
+    ("applied-twice", include_str!("../../lessons/b13-applied-twice.ron")),
+    ("imitate-a-crash", include_str!("../../lessons/b14-imitate-a-crash.ron")),
+    ("no-alarm", include_str!("../../lessons/b15-no-alarm.ron")),
+    ("one-zone", include_str!("../../lessons/b16-one-zone.ron")),
+    ("break-retry-storm", include_str!("../../lessons/b17-retry-storm.ron")),
+    ("break-backbone", include_str!("../../lessons/b18-backbone.ron")),
+    (GUIDED_CASE, include_str!("../../lessons/guided-case.ron")),
     (EXAM, include_str!("../../lessons/exam.ron")),
 ];
 
@@ -50,6 +59,44 @@ pub const COURSE: usize = 14;
 
 /// Name of the course's final exam. The exam is the last entry of [`LESSONS`].
 pub(crate) const EXAM: &str = "exam";
+
+/// Name of the on-call case that prepares for the exam.
+pub(crate) const GUIDED_CASE: &str = "guided-case";
+
+/// The exercise that follows each lesson of the course, in which the learner injects its fault.
+pub(crate) const TASKS: [&str; COURSE] = [
+    "bad-disk",
+    "silence-five",
+    "break-false-suspicion",
+    "write-from-the-past",
+    "forgotten-write",
+    "applied-twice",
+    "old-value",
+    "imitate-a-crash",
+    "no-alarm",
+    "one-traitor",
+    "one-zone",
+    "break-retry-storm",
+    "leave-them-waiting",
+    "break-backbone",
+];
+
+fn index_in_course(lesson: &str) -> Option<usize> {
+    LESSONS[..COURSE].iter().position(|it| it.0 == lesson)
+}
+
+pub(crate) fn task_after(lesson: &str) -> Option<&'static str> {
+    index_in_course(lesson).map(|it| TASKS[it])
+}
+
+/// Returns what follows a lesson and its task, or the guided case.
+pub(crate) fn next_in_course(name: &str) -> Option<&'static str> {
+    if name == GUIDED_CASE {
+        return Some(EXAM);
+    }
+    let index = index_in_course(name).or_else(|| TASKS.iter().position(|it| *it == name))?;
+    Some(LESSONS[..COURSE].get(index + 1).map_or(GUIDED_CASE, |it| it.0))
+}
 
 /// The practice that a lesson of the course offers on its last page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -110,19 +157,20 @@ pub(crate) fn label(name: &str) -> String {
 /// Returns the index of the lesson of the course that offers this exercise.
 pub(crate) fn lesson_with_exercise(name: &str) -> Option<usize> {
     let offers = |it: &str| it.split('"').any(|part| part == name);
-    LESSONS[..COURSE].iter().position(|it| builtin::field(it.1, "exercises").is_some_and(offers))
+    (0..COURSE).find(|it| {
+        TASKS[*it] == name || builtin::field(LESSONS[*it].1, "exercises").is_some_and(offers)
+    })
 }
 
-/// Returns what a learner is ready for after a built-in exercise: the next exercise of the lesson
-/// that offers it, or else the lesson after that one.
+/// Returns what a learner is ready for after a built-in exercise. A task leads on through the course,
+/// and any other exercise first to the next one of its lesson.
 pub(crate) fn after_exercise(name: &str) -> Option<&'static str> {
-    let mut mentioning = LESSONS[..COURSE].iter().filter(|(_, text)| text.contains(name));
-    mentioning.find_map(|(lesson, text)| {
+    next_in_course(name).or_else(|| {
+        let (lesson, text) = LESSONS[lesson_with_exercise(name)?];
         let story = super::story::read(lesson, text).ok()?;
-        let at = story.exercises.iter().position(|it| it == name)?;
-        let next = story.exercises.get(at + 1).or(story.next.as_ref());
+        let next = story.exercises.iter().skip_while(|it| *it != name).nth(1);
         let known = LESSONS.iter().map(|it| it.0).find(|it| next.is_some_and(|next| next == it));
-        known.or_else(|| after(lesson))
+        known.or_else(|| next_in_course(lesson))
     })
 }
 

@@ -33,7 +33,8 @@ mod version;
 
 pub use builtin::{COURSE, LESSONS, START, after, find, heading};
 pub(crate) use builtin::{
-    EXAM, Exercise, after_exercise, exercise_after, label, lesson_with_exercise,
+    EXAM, Exercise, GUIDED_CASE, TASKS, after_exercise, exercise_after, label,
+    lesson_with_exercise, next_in_course, task_after,
 };
 pub use conditions::predicate::Predicate;
 pub use conditions::{Match, PredicateContext};

@@ -62,7 +62,7 @@ pub(crate) fn due(saved: &Saved, today: u32) -> Vec<Topic> {
     topics.into_iter().map(|(_, topic)| topic).collect()
 }
 
-fn questions(lesson: &str) -> impl Iterator<Item = &'static LessonStep> {
+pub(super) fn questions(lesson: &str) -> impl Iterator<Item = &'static LessonStep> {
     bank().beats.iter().filter(move |step| step.recommended_lesson() == Some(lesson))
 }
 

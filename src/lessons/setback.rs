@@ -9,6 +9,8 @@ use super::{LessonProgress, Tutor};
 pub(crate) enum Setback {
     /// The lesson starts again, because only answers are saved and there are none yet.
     NothingAnswered,
+    /// For the same reason, it goes on just after the last answer.
+    LastAnswer,
     /// The lesson has changed, and starts again.
     Start,
     /// The lesson has changed, and goes on from an earlier step.
@@ -25,25 +27,39 @@ impl Setback {
     /// Compares a player that has just resumed with its progress.
     pub fn of_player(player: &Player) -> Option<Setback> {
         let (saved, played) = (&player.progress, player.position().0 - 1);
-        let is_beat = |key: &String| key.starts_with(ANSWER_PREFIX);
-        let answers = saved.current_answers();
-        if answers.keys().any(is_beat) {
-            // A lesson resumes at its first open question, which may be a new one.
-            let mut later = player.story.beats().skip(played + 1).filter_map(|(_, it)| it.key());
-            let is_behind = played == 0 || later.any(|key| answers.contains_key(&key));
-            return is_behind.then(|| Setback::of_change(played));
+        if player.is_over {
+            return None;
         }
-        if saved.answers.keys().any(is_beat) {
-            return None; // A new attempt.
+        if saved.lesson != player.story.outline_hash() && has_changed(player) {
+            return Some(Setback::of_change(played));
         }
-        // Only lessons of the earlier formats have a resume point.
-        match &saved.place {
-            Some(place) => (place.starts.len() > 1).then_some(Setback::Start),
-            None => (saved.finished == 0 && saved.reached > 0).then_some(Setback::NothingAnswered),
+        match played {
+            // Nobody gets past a decision without a saved answer.
+            _ if player.is_open() || saved.reached <= played => None,
+            0 => (saved.finished == 0).then_some(Setback::NothingAnswered),
+            _ => Some(Setback::LastAnswer),
         }
     }
 
     const fn of_change(steps_played: usize) -> Setback {
         if steps_played == 0 { Setback::Start } else { Setback::EarlierStep }
     }
+}
+
+/// Returns whether today's lesson cannot have left the saved progress of the current attempt.
+fn has_changed(player: &Player) -> bool {
+    let (saved, played) = (&player.progress, player.position().0 - 1);
+    let keys: Vec<Option<String>> = player.story.beats().map(|it| it.1.key()).collect();
+    let answers = saved.current_answers().into_keys();
+    let answered: Vec<_> = answers.filter(|it| it.starts_with(ANSWER_PREFIX)).map(Some).collect();
+    let next_decision = (played..keys.len()).find(|it| keys[*it].is_some()).unwrap_or(keys.len());
+
+    // Its question has been removed, or now follows a new one.
+    let has_stray_answer = answered.iter().any(|it| !keys[..=played].contains(it));
+    let was_further = saved.finished == 0 && saved.reached > next_decision;
+    // Only lessons of the earlier formats have a resume point.
+    let was_older_format = saved.answers.keys().all(|it| !it.starts_with(ANSWER_PREFIX))
+        && saved.place.as_ref().is_some_and(|it| it.starts.len() > 1);
+    let has_lost_retry = saved.finished > 0 && !saved.is_passed() && answered.is_empty();
+    has_stray_answer || was_further || was_older_format || has_lost_retry
 }

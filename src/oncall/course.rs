@@ -17,6 +17,12 @@ const EXAM_STEPS: [(&str, Level); 6] = [
     ("case-6", Level::Two),
 ];
 
+/// Returns the case for a step of the guided exercise. It is a partition in the store, which takes
+/// another probe than the gray failure of lesson 9.
+pub(crate) fn guided_case(step: &str) -> Option<CaseNumber> {
+    CaseNumber::new(19).filter(|_| step == "case")
+}
+
 /// Lists the classes that the course has taught by the end of `lesson`.
 pub(crate) fn classes_taught(lesson: &str) -> Vec<Class> {
     let place = |name: &str| LESSONS.iter().position(|(known, _)| *known == name);

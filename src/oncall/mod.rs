@@ -13,6 +13,7 @@ pub(crate) mod debrief;
 pub(crate) mod diagnosis;
 pub(crate) mod evidence;
 pub(crate) mod follow_up;
+pub(crate) mod guide;
 pub(crate) mod history;
 pub(crate) mod investigation;
 pub(crate) mod marks;

@@ -2,13 +2,15 @@
 //!
 //! They are saved as answers with keys that no step can have, so the file format stays the same:
 //! `attempt:2` is the result of the second attempt, and `attempt:2:NAME` one of its answers. The
-//! answers of the first attempt have the names of their steps.
+//! answers of the first attempt have the names of their steps. `attempt:2:retry:0` is the first answer
+//! of the retry after the second attempt.
 
 use std::collections::BTreeMap;
 
 use super::{Answer, LessonProgress};
 
 const PREFIX: &str = "attempt:";
+const RETRY: &str = ":retry:";
 
 /// Returns whether an answer's key is the name of a lesson step.
 pub(super) fn is_step(key: &str) -> bool {
@@ -19,10 +21,14 @@ fn result_key(attempt: u32) -> String {
     format!("{PREFIX}{attempt}")
 }
 
+fn retry_key(attempt: u32, index: usize) -> String {
+    format!("{}{RETRY}{index}", result_key(attempt))
+}
+
 /// The key of the number that makes one learner's exams differ from another's. No attempt has the
 /// number 0.
 const SALT: &str = "attempt:0:salt";
-/// The key of a pass that another window's failure of the same attempt would have hidden.
+/// The key of a pass that a failure of the same attempt would hide: in a retry, or in another window.
 const PASSED: &str = "attempt:0:passed";
 const SALT_MAX: u64 = 1 << 20;
 
@@ -61,10 +67,13 @@ impl LessonProgress {
 
     /// Returns the first answers of the attempt in progress, by step name.
     pub(crate) fn current_answers(&self) -> BTreeMap<String, Answer> {
-        let prefix = format!("{}:", result_key(self.attempt()));
+        self.answers_of(self.attempt())
+    }
+
+    pub(crate) fn answers_of(&self, attempt: u32) -> BTreeMap<String, Answer> {
+        let prefix = format!("{}:", result_key(attempt));
         let own = self.answers.iter().filter_map(|(key, answer)| {
-            let step =
-                if self.finished == 0 { Some(key.as_str()) } else { key.strip_prefix(&prefix) };
+            let step = if attempt == 1 { Some(key.as_str()) } else { key.strip_prefix(&prefix) };
             Some((step.filter(|step| is_step(step))?.to_owned(), answer.clone()))
         });
         own.collect()
@@ -79,7 +88,24 @@ impl LessonProgress {
         self.finished = self.attempt();
     }
 
-    pub(super) fn keep_pass(&mut self) {
+    /// Lists whether each answer in the retry of an attempt was right, oldest first.
+    pub(crate) fn retry_results(&self, attempt: u32) -> Vec<bool> {
+        let answers =
+            (0..self.answers.len()).map_while(|it| self.answers.get(&retry_key(attempt, it)));
+        answers.map(|it| it.right).collect()
+    }
+
+    /// Returns the number of questions that the retries of all attempts have asked.
+    pub(crate) fn retry_count(&self) -> usize {
+        self.answers.keys().filter(|it| !is_step(it) && it.contains(RETRY)).count()
+    }
+
+    pub(crate) fn record_retry(&mut self, attempt: u32, right: bool) {
+        let key = retry_key(attempt, self.retry_results(attempt).len());
+        self.answers.insert(key, Answer { right, ..Answer::default() });
+    }
+
+    pub(crate) fn keep_pass(&mut self) {
         if !self.is_passed() {
             self.answers.insert(PASSED.to_owned(), Answer { right: true, ..Answer::default() });
         }

@@ -18,11 +18,13 @@ mod messages;
 mod moves;
 mod one_request;
 mod parts;
+mod pass_mark;
 pub(crate) mod picture;
 #[cfg(test)]
 mod picture_tests;
 pub(crate) mod player;
 mod recorder;
+pub(crate) mod retry;
 mod runs;
 pub(crate) mod script;
 mod series;

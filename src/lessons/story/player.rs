@@ -90,7 +90,8 @@ impl Turn {
 }
 
 impl Player {
-    /// Starts a lesson after the last decision that `progress` has from the current attempt.
+    /// Starts a lesson after the last decision that `progress` has from the current attempt. After a
+    /// failed attempt, it starts on the last page, which offers the retry.
     pub fn resume(story: Arc<Story>, progress: LessonProgress) -> Player {
         let (attempt, answers) = (progress.attempt(), progress.current_answers());
         let keys = story.beats().filter_map(|(place, beat)| Some((place, beat.key()?)));
@@ -101,7 +102,25 @@ impl Player {
         while last.is_some_and(|last| player.turn().place <= last) && player.following().is_some() {
             player.replay_answer();
         }
+        player.return_to_failure();
         player
+    }
+
+    fn return_to_failure(&mut self) {
+        let attempt = self.progress.finished;
+        if attempt == 0 || self.progress.is_passed() || !self.answers.is_empty() {
+            return;
+        }
+        let mut failed =
+            Player { attempt, answers: self.progress.answers_of(attempt), ..self.clone() };
+        // The lesson may have had other questions then.
+        let is_answered = |it: &Beat| it.key().is_some_and(|key| failed.answers.contains_key(&key));
+        if !failed.passes() && failed.missed().iter().all(|it| is_answered(it.0)) {
+            while !failed.is_over {
+                failed.replay_answer();
+            }
+            *self = failed;
+        }
     }
 
     /// Answers as before, without recording anything, and goes on.
@@ -193,6 +212,7 @@ impl Player {
     fn record(&mut self, answer: Answer) {
         let Some(key) = self.beat().key() else { return };
         if !self.is_retrying {
+            self.progress.lesson = self.story.outline_hash();
             // A wrong action is an experiment, and no reason for a review.
             let right = answer.right || matches!(self.beat(), Beat::Try { .. });
             self.progress.record_answer(self.attempt, &key, &Answer { right, ..answer.clone() });
@@ -261,6 +281,7 @@ impl Player {
 
     /// Goes to the next beat or to the end, unless the learner has yet to decide.
     pub fn next(&mut self) {
+        self.progress.lesson = self.story.outline_hash();
         self.advance();
         if self.is_retrying {
             self.go_to_open_question();
@@ -297,8 +318,41 @@ impl Player {
         let missed: Vec<String> = self.missed().iter().filter_map(|it| it.0.key()).collect();
         self.answers.retain(|key, _| !missed.contains(key));
         (self.attempt, self.is_retrying) = (self.progress.attempt(), true);
-        (self.turns, self.is_over) = (vec![Turn::new(&self.story, (0, 0), None)], false);
+        self.rewind();
         self.go_to_open_question();
+    }
+
+    /// Goes back to the first beat. The first answers still count.
+    pub fn rewind(&mut self) {
+        (self.turns, self.is_over) = (vec![Turn::new(&self.story, (0, 0), None)], false);
+    }
+
+    /// Begins another attempt from the first beat.
+    pub fn start_over(&mut self) {
+        (self.attempt, self.is_retrying) = (self.progress.attempt(), false);
+        self.answers.clear();
+        self.rewind();
+    }
+
+    /// Returns the number of right answers by which the attempt falls short of the pass mark.
+    pub fn shortfall(&self) -> usize {
+        self.story.pass_mark().saturating_sub(self.score().right)
+    }
+
+    /// Returns the number of right answers in a row with which the attempt's `retry` ends so far.
+    pub fn streak(&self) -> usize {
+        self.progress.retry_results(self.attempt).into_iter().rev().take_while(|it| *it).count()
+    }
+
+    pub fn has_retried(&self) -> bool {
+        !self.progress.retry_results(self.attempt).is_empty()
+    }
+
+    pub fn record_retry(&mut self, is_right: bool) {
+        self.progress.record_retry(self.attempt, is_right);
+        if self.passes() {
+            self.progress.keep_pass();
+        }
     }
 
     fn advance(&mut self) {
@@ -336,7 +390,7 @@ impl Player {
     }
 
     pub fn passes(&self) -> bool {
-        self.score().right >= self.score().needed()
+        self.streak() >= self.shortfall()
     }
 
     /// Calls `visit` with each beat, before and after each of its choices. Goes on from the right one.

@@ -10,11 +10,11 @@ use super::{Story, markup, read, runs};
 use crate::lab::scenario::overrides;
 use crate::lab::{RunCommand, Session};
 use crate::lessons::format::LessonStep;
-use crate::lessons::tutor::Score;
+
 use crate::lessons::{
     COURSE, LESSONS, LessonProgress, Progress, START, after_exercise, lint, review_plan,
 };
-use crate::lessons::{find, glossary};
+use crate::lessons::{GUIDED_CASE, TASKS, find, glossary};
 use crate::sim::{Address, Instant, Span};
 
 fn story(name: &str, text: &str) -> Arc<Story> {
@@ -170,19 +170,19 @@ fn every_exercise_is_offered_once_its_terms_are_taught() {
     for (index, story) in course().iter().enumerate() {
         let (known, later) = taught.split_at(index + 1);
         let is_early = |it: &&str| later.concat().contains(it) && !known.concat().contains(it);
-        for exercise in &story.exercises {
+        for exercise in story.exercises.iter().map(String::as_str).chain([TASKS[index]]) {
             let lesson = find(exercise).expect("it is built in").expect("it is valid");
             let Some(LessonStep::End(end)) = lesson.beats.last() else { panic!("{exercise}") };
             let early: Vec<_> =
                 end.terms.iter().filter_map(|it| name(it)).filter(is_early).collect();
             assert!(early.is_empty(), "{exercise} after {}: {early:?}", story.title);
             let next = after_exercise(exercise).expect("the course goes on");
-            let following = story.next.as_deref().unwrap_or(LESSONS[index + 1].0);
+            let following = LESSONS[..COURSE].get(index + 1).map_or(GUIDED_CASE, |it| it.0);
             assert!(next == following || story.exercises.iter().any(|it| it == next), "{next}");
-            offered.insert(exercise.clone());
+            offered.insert(exercise.to_owned());
         }
     }
-    assert_eq!(offered.len(), LESSONS.len() - COURSE - 1, "all but the exam");
+    assert_eq!(offered.len(), LESSONS.len() - COURSE - 2, "all but the exam and its rehearsal");
 }
 
 #[test]
@@ -198,8 +198,7 @@ fn always_choosing_one_position_passes_no_lesson() {
         for position in 0..4 {
             // With too few options for that position, the guesser takes the last.
             let right = answers.iter().filter(|(right, count)| *right == position.min(count - 1));
-            let score = Score { right: right.count(), asked: answers.len() };
-            assert!(score.right < score.needed(), "{}: position {position}", it.title);
+            assert!(right.count() < it.pass_mark(), "{}: position {position}", it.title);
         }
     }
 }
@@ -244,7 +243,7 @@ fn a_retry_asks_only_the_missed_questions_and_counts_as_an_attempt() {
     assert!(!player.progress.is_passed() && player.progress.finished == 2);
 
     player.retry_missed();
-    assert_eq!(answer(&mut player, &["B?"]), ["B?", "C?"]);
+    assert_eq!(answer(&mut player, &[]), ["B?", "C?"]);
     assert!(player.passes() && player.progress.is_passed() && player.progress.finished == 3);
     assert!(!player.progress.answers["beat:c"].right, "the first answer still leads to a review");
 }
@@ -268,6 +267,93 @@ fn most_right_answers_point_at_their_evidence_in_the_picture() {
 
 #[test]
 fn no_rule_about_the_options_alone_predicts_the_answer() {
+    assert_no_rule_predicts(&questions());
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_rule_about_the_actions_alone_solves_the_tasks() {
+    let mut tasks = Vec::new();
+    for story in course() {
+        Player::visit_all(story, &mut |open, outcomes| {
+            let Beat::Try { actions, .. } = open.beat() else { return };
+            let choices = actions.iter().zip(outcomes).map(|(action, played)| {
+                let kind = if played.turn().chosen[0].1 { Choice::Right } else { Choice::Wrong };
+                kind(action.text.clone(), String::new())
+            });
+            tasks.push(choices.collect());
+        });
+    }
+    assert_no_rule_predicts(&tasks);
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_lesson_has_five_retry_questions_that_no_rule_predicts() {
+    let (mut all, mut repeats) = (Vec::new(), Vec::new());
+    for ((name, _), story) in LESSONS.iter().zip(course()) {
+        let mut lesson = template(LessonProgress::default());
+        let mut texts: BTreeSet<String> = story.beats().map(|it| it.1.text()).collect();
+        for _ in 0..5 {
+            let question = super::retry::next_question(name, &lesson).expect(name);
+            let Beat::Ask { options, .. } = question.beat() else { panic!("{name}") };
+            repeats.extend((!texts.insert(question.beat().text())).then_some(*name));
+            all.push(options.clone());
+            lesson.record_retry(false);
+        }
+    }
+    assert_eq!(repeats, [""; 0]);
+    assert_no_rule_predicts(&all);
+}
+
+#[test]
+fn all_options_of_a_question_give_a_reason_or_none_does() {
+    let has_reason = |it: &Choice| {
+        let text = it.texts().0;
+        ["Yes, ", "No, ", ", as ", ", by ", ", so ", "because", "until"]
+            .iter()
+            .any(|it| text.contains(it))
+    };
+    for options in questions() {
+        assert!(options.iter().all(has_reason) || !options.iter().any(has_reason), "{options:?}");
+    }
+}
+
+#[test]
+fn fewer_than_a_tenth_of_all_answer_sheets_pass_a_lesson() {
+    for story in course() {
+        let mut scores = vec![0];
+        for (_, beat) in story.beats().filter(|it| it.1.is_scored()) {
+            let Beat::Ask { options, .. } = beat else { continue };
+            let extended = |score| options.iter().map(move |it| score + usize::from(it.is_right()));
+            scores = scores.into_iter().flat_map(extended).collect();
+        }
+        let passes = scores.iter().filter(|it| **it >= story.pass_mark()).count();
+        println!("{}: {passes} of {}", story.title, scores.len());
+        assert!(passes > 0 && 10 * passes < scores.len(), "{}", story.title);
+    }
+}
+
+#[test]
+fn cards_keep_their_seats_within_a_run() {
+    // As shares of the grid, because a step may leave out a row or a column.
+    let place = |step: &super::format::Step, id: &str| {
+        let (x, y) = step.seat(id)?;
+        let last =
+            [step.seats[0].split_whitespace().count(), step.seats.len()].map(|it| it.max(2) - 1);
+        Some((100 * usize::from(x) / last[0], 100 * usize::from(y) / last[1]))
+    };
+    for story in course() {
+        for run in story.steps.chunk_by(|_, next| next.setup.is_none()) {
+            for id in run.iter().flat_map(|it| &it.seats).flat_map(|it| it.split_whitespace()) {
+                let places: BTreeSet<_> = run.iter().filter_map(|it| place(it, id)).collect();
+                assert!(id == "." || places.len() == 1, "{}: {id}", story.title);
+            }
+        }
+    }
+}
+
+fn assert_no_rule_predicts(all: &[Vec<Choice>]) {
     const GLOOM: &str = "no not none nobody nothing never cannot neither fail fails failed failure \
         lost stale wrong error unknown waiting stops abort aborts twice suspects amnesia";
     fn count(text: &str, wanted: &str) -> usize {
@@ -284,7 +370,6 @@ fn no_rule_about_the_options_alone_predicts_the_answer() {
         ("the first", |index, _| 9 - index),
         ("the last", |index, _| index),
     ];
-    let all = questions();
     let mean =
         |score: &dyn Fn(&Vec<Choice>) -> f64| all.iter().map(score).sum::<f64>() / all.len() as f64;
     let chance = mean(&|it| 1.0 / it.len() as f64);

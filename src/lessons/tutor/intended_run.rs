@@ -28,7 +28,7 @@ impl Tutor {
     }
 
     /// Returns whether the learner has done as much as a solution does, without meeting the goal.
-    pub(super) fn has_missed_goal(&self, session: &Session) -> bool {
+    pub(crate) fn has_missed_goal(&self, session: &Session) -> bool {
         let LessonStep::Do(task) = self.current_step() else { return false };
         let is_spent = match self.faults_left(session) {
             Some(left) => left == 0,

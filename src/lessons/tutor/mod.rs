@@ -23,6 +23,7 @@ use std::collections::BTreeMap;
 use comparison::Beside;
 pub(crate) use page_writer::end_page::{Section, blocks as ending_blocks};
 pub(crate) use score::Score;
+pub(crate) use shuffle_questions::shuffle_options;
 
 use super::conditions::predicate::Predicate;
 use super::conditions::{Match, NamedEvents, PredicateContext, SideRun};
@@ -436,8 +437,11 @@ impl Tutor {
                 "first press the number of a class, then that of a role"
             }
             (_, StepState::AwaitingConfidence(_)) => "first say how sure you are: press 1, 2 or 3",
-            (LessonStep::Do(_), _) if self.acted => {
+            (LessonStep::Do(_), _) if self.completes_at.is_some() => {
                 "wait for it to happen, or press x to skip ahead"
+            }
+            (LessonStep::Do(task), _) if self.hints_shown == task.hints.len() => {
+                "complete the task first; r restarts it, x shows how"
             }
             (LessonStep::Do(_), _) => "complete the task first; i gives a hint, x shows how",
             _ if self.runs() => "wait for the outcome, or press x to skip ahead",

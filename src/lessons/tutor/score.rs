@@ -24,7 +24,9 @@ impl Tutor {
     /// results give the answer, unlike the clues in an exercise without tasks.
     pub(crate) fn checks(&self) -> impl Iterator<Item = (&LessonStep, &Answer)> {
         let is_check = |step: &&LessonStep| match step {
-            LessonStep::Predict(_) | LessonStep::Compare(_) => self.lesson.exam,
+            LessonStep::Predict(_) | LessonStep::Compare(_) | LessonStep::Say(_) => {
+                self.lesson.exam
+            }
             _ if step.has_open_experiments() && self.task_count() > 0 => self.lesson.exam,
             _ => self.lesson.exam || step.scene().is_none_or(|scene| scene.until.is_none()),
         };

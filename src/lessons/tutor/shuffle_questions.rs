@@ -25,7 +25,7 @@ fn shuffle<T>(items: &mut [T], seed: u64) {
 }
 
 /// Shuffles the options of a question.
-pub(super) fn shuffle_options(step: &mut LessonStep, seed: u64) {
+pub(crate) fn shuffle_options(step: &mut LessonStep, seed: u64) {
     let seed = step.name().bytes().fold(seed, |hash, byte| mix(hash ^ u64::from(byte)));
     match step {
         LessonStep::Predict(question) | LessonStep::Quiz(question) => {

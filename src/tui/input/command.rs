@@ -17,6 +17,7 @@ pub(crate) enum Command {
     Former(Former),
     Hint,
     Skip,
+    SkipTask,
     RestartStep,
     Practise,
     OpenIncident,

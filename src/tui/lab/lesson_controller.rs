@@ -189,6 +189,10 @@ impl LessonController {
         // Ignore the error if the lesson rejects the command, because the user was already told why
         // when they pressed the key.
         let _ = self.tutor.apply(session, command);
+        if self.leads() && self.tutor.has_missed_goal(session) {
+            // There may be no hint left.
+            let _ = self.tutor.step(session, Input::Hint);
+        }
         self.runs()
     }
 
@@ -223,6 +227,7 @@ impl LessonController {
         match command {
             Command::Glossary => self.leads(),
             Command::Practise => self.exercise().is_some(),
+            Command::SkipTask => self.after_skipping().is_some(),
             Command::OpenIncident => self.incident().is_some(),
             _ => self.input_for(command).is_some(),
         }

@@ -6,6 +6,7 @@ pub mod auto_speed;
 pub mod build_control_hints;
 pub(crate) mod choose_overview;
 pub mod comparison_run;
+mod course_task;
 mod experiments;
 pub(crate) mod explained;
 mod fault_targeting;

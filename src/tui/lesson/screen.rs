@@ -5,10 +5,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::blocks::{Sheet, Style};
+use crate::faults::{self, FaultSpec};
 use crate::lessons::Input;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page_content::{Block, OptionState};
-use crate::tui::input::action::Action;
+use crate::tui::input::action::{self, Action};
 use crate::tui::input::command::{Command, LEFT_RIGHT, PAGES};
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::lesson_controller::command_for;
@@ -20,7 +21,7 @@ use crate::tui::screen_context::{Context, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::clear_area;
-use crate::tui::widgets::key_row::KeyHint;
+use crate::tui::widgets::key_row::{self, KeyHint};
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::scroll;
 use crate::tui::widgets::spans::{Spans, draw_rows, reflow};
@@ -253,12 +254,27 @@ fn draw_keys(
     if lesson.locked().is_some() {
         return rest;
     }
-    context.draw_keys(
-        &failure_class_keys::rows(context.keymap, &lab.faults, context.theme, area.width),
-        rest,
-        buf,
-        drawn,
-    )
+    let rows = match lesson.needed_faults() {
+        Some(faults) => fault_keys(context, &faults, area.width),
+        None => failure_class_keys::rows(context.keymap, &lab.faults, context.theme, area.width),
+    };
+    context.draw_keys(&rows, rest, buf, drawn)
+}
+
+/// Lays out the keys that inject these faults.
+fn fault_keys<'a>(context: &Context<'a>, needed: &[&FaultSpec], width: u16) -> Vec<Row<'a>> {
+    let hint = |fault: &&FaultSpec| {
+        let (class, variant) = (faults::class(fault), faults::variant(fault));
+        let label = if action::variants(class.digit).count() > 1 {
+            format!("{}, then {} for {}", class.title(), variant.letter, variant.title())
+        } else {
+            class.title().to_owned()
+        };
+        (context.keymap.key(Action::Class(class.digit)), label)
+    };
+    let mut hints: Keys = needed.iter().map(hint).collect();
+    hints.dedup();
+    key_row::wrap(Row::new(context.theme).say(StyleRole::Accent, "INJECT  "), &hints, width.into())
 }
 
 type Keys = Vec<KeyHint>;
@@ -275,10 +291,11 @@ pub(in crate::tui) fn step_key_hints(
         Some((key.filter(|_| context.refusal(action.into()).is_none())?, does.to_owned()))
     };
     let (mut needed, is_task) = (Keys::new(), lesson.locked().is_none());
-    if is_task {
+    let has_all_keys = lesson.needed_faults().is_none();
+    if is_task && lesson.needs_selection() {
         let target = lab.aimed().map_or_else(String::new, |node| format!(" ({node})"));
         needed.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
-        needed.extend(named((Action::Heal, "heal")));
+        needed.extend(named((Action::Heal, "heal")).filter(|_| has_all_keys));
     }
     for offer in &lesson.page.offers {
         let key =
@@ -290,10 +307,14 @@ pub(in crate::tui) fn step_key_hints(
     let offered = |(command, does): (Command, &str)| {
         lesson.offers(command).then(|| (context.hints().name(command), does.to_owned()))
     };
-    let others = [(Command::Practise, "practise"), (Command::OpenIncident, "real outage")];
+    let others = [
+        (Command::SkipTask, "skip task"),
+        (Command::Practise, "practise"),
+        (Command::OpenIncident, "real outage"),
+    ];
     needed.extend(others.into_iter().filter_map(offered));
     let tools: &[(Action, &str)] = match lesson.picture() {
-        _ if lesson.is_over() => &[],
+        _ if lesson.is_over() || is_task && !has_all_keys => &[],
         _ if is_task => &[(Action::Switches, "mechanisms")],
         picture if picture.shows_run() => &[(Action::Why, "why")],
         _ => &[(Action::Taxonomy, "failure classes")],

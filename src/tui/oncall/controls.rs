@@ -84,9 +84,12 @@ pub(super) fn rows<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) 
             .map(|(it, long, short)| (slice::from_ref(it), if is_wide { *long } else { *short }));
         key_row::wrap(row, &frame.named(&keys.collect::<Vec<_>>()), frame.width())
     };
-    let mut rows =
-        [labelled("PROBE", probes(system)), labelled("ACT", &actions(seen, selected))].concat();
-    if let Some(risk) = risk::of(seen, selected) {
+    let mut rows = labelled("PROBE", probes(system));
+    // The exam marks only the diagnosis.
+    if !seen.is_exam {
+        rows.extend(labelled("ACT", &actions(seen, selected)));
+    }
+    if let Some(risk) = risk::of(seen, selected).filter(|_| !seen.is_exam) {
         let label = frame.row().say(StyleRole::Failure, "RISK  ");
         rows.extend(frame.hanging(&label, StyleRole::Failure, &text::risk(system, selected, risk)));
     }
@@ -97,11 +100,20 @@ pub(super) fn rows<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) 
         None => rows.push(prompt(frame, seen, selected)),
     }
     rows.extend(gap());
+    rows.extend(class_keys(frame, !seen.is_exam, &OTHERS));
+    rows
+}
+
+/// Lays out a footer that begins with the key of each diagnosis.
+pub(super) fn class_keys<'a>(
+    frame: &Frame<'a, '_>,
+    has_hints: bool,
+    others: &[Labelled<'_>],
+) -> Vec<Row<'a>> {
     let commands = Class::ALL.map(naming);
     let classes = commands.iter().map(slice::from_ref).zip(Class::ALL.map(Class::title));
-    let hint = (!seen.is_exam).then_some((&[Command::Hint][..], "hint"));
-    rows.extend(frame.footer(frame.row(), &classes.chain(hint).collect::<Vec<_>>(), &OTHERS));
-    rows
+    let hint = has_hints.then_some((&[Command::Hint][..], "hint"));
+    frame.footer(frame.row(), &classes.chain(hint).collect::<Vec<_>>(), others)
 }
 
 fn prompt<'a>(frame: &Frame<'a, '_>, seen: &Dashboard, selected: Node) -> Row<'a> {

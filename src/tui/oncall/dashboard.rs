@@ -2,7 +2,8 @@
 
 use ratatui::layout::Rect;
 
-use super::{charts, controls, node_table, text};
+use super::{charts, controls, guide, node_table, text};
+use crate::oncall::guide::Advice;
 use crate::oncall::investigation::Dashboard;
 use crate::oncall::observe::alerts::ALERT_WINDOW;
 use crate::oncall::observe::probe::PROBE_TIME;
@@ -22,12 +23,21 @@ const TWO_PANELS: usize = 110;
 const PANEL_MIN: usize = 3;
 const BUDGET_BAR: usize = 12;
 
-pub(super) fn draw(frame: &mut Frame<'_, '_>, seen: &Dashboard, selected: Node, drawn: &mut Drawn) {
+pub(super) fn draw(
+    frame: &mut Frame<'_, '_>,
+    seen: &Dashboard,
+    selected: Node,
+    advice: Option<Advice>,
+    drawn: &mut Drawn,
+) {
     let height = usize::from(frame.area.height);
     let mut rows = vec![frame.header(&text::titles(seen.number, seen.is_exam), clock(frame, seen))];
     rows.extend(frame.banner("PAGED", StyleRole::Failure, &text::page(seen, height >= 30)));
     let table = node_table::rows(frame, &seen.telemetry, selected);
-    let controls = controls::rows(frame, seen, selected);
+    let controls = match advice {
+        Some(advice) => guide::rows(frame, advice, selected),
+        None => controls::rows(frame, seen, selected),
+    };
     let mut charts = charts::clients(frame, seen, (height / 11).clamp(1, 6));
     // On a small screen the heading of the nodes gives way first, and then all but that of the charts.
     match (rows.len() + charts.len() + table.len() + controls.len() + PANEL_MIN)
@@ -146,7 +156,7 @@ pub(super) fn steps<'a>(
         rows.splice(0..0, lines.into_iter().enumerate().map(row));
         shown += 1;
     }
-    if all.is_empty() {
+    if all.is_empty() && !seen.is_exam {
         rows = frame.paragraph(StyleRole::Muted, &text::how_to_play(&frame.hints.hint(&UP_DOWN)));
     }
     let is_cut = shown < all.len() || frame.width() + 2 >= usize::from(frame.buf.area.width);

@@ -1,10 +1,11 @@
 //! What each command does on the on-call screen.
 
 use super::pages::Page;
-use super::{OnCall, Phase, controls, saved_history, text};
+use super::{OnCall, Phase, Purpose, controls, guide, saved_history, text};
 use crate::lessons::progress::Answer;
 use crate::oncall::case::number::Level;
 use crate::oncall::debrief::Debrief;
+use crate::oncall::guide::Advice;
 use crate::oncall::history::PROGRESS_NAME;
 use crate::oncall::investigation::{Dashboard, Diagnosis};
 use crate::oncall::marks::{Mark, Marked};
@@ -42,8 +43,29 @@ impl OnCall {
             ) if self.page.is_some() => {
                 (self.page, self.scroll) = (None, 0);
             }
+            (Command::BACK, _) if self.purpose == Purpose::Guided => {
+                return Some(vec![Request::Close]);
+            }
             (Command::BACK, _) => return Some(vec![Request::Home]),
             _ if command.is_global() => return None,
+            (Command::Hint | Command::OPEN, _)
+                if let Some(advice) = self.advice()
+                    && (command, advice) != (Command::OPEN, Advice::HandIn) =>
+            {
+                return Some(say(guide::hint(advice, |it| context.hints().name(it))));
+            }
+            // A repair would make the guide's sentences false.
+            (_, Phase::Investigating(it))
+                if self.purpose == Purpose::Guided
+                    && controls::actions(&it.dashboard, self.selected)
+                        .iter()
+                        .any(|key| key.0 == command) =>
+            {
+                return Some(say(format!(
+                    "This case needs no repair. {} leaves it.",
+                    context.hints().name(Command::BACK)
+                )));
+            }
             (_, Phase::Investigating(_)) => return self.investigate(command, context),
             (_, Phase::Debriefing(..)) => return self.follow_up(command, context),
             (Command::OpenLab, _) => return None,
@@ -89,7 +111,9 @@ impl OnCall {
                 ));
             }
             Command::StepBack => Ok(()),
-            Command::Hint if self.is_exam => return Some(say("The exam has no hints.")),
+            Command::Hint if self.purpose == Purpose::Exam => {
+                return Some(say("The exam has no hints."));
+            }
             Command::Hint => {
                 let leads = investigation.hints();
                 let index = self.hints_shown % leads.len();
@@ -109,11 +133,15 @@ impl OnCall {
     /// Hands the diagnosis to the exam, or else marks it and saves the result before the reruns.
     fn finish(&mut self, context: &Context<'_>) -> Option<Vec<Request>> {
         let Phase::Investigating(investigation) = &self.phase else { return None };
-        if self.is_exam {
+        if self.purpose != Purpose::Practice {
             let Marked { given, mark, .. } = *investigation.marks().first()?;
             let (choice, right) = (Some(given.class as usize), mark == Mark::Right);
             let answer = Answer { choice, right, ..Answer::default() };
-            return Some(vec![Request::Close, Request::Answer(answer)]);
+            let mut requests = vec![Request::Close, Request::Answer(answer)];
+            if self.purpose == Purpose::Exam {
+                requests.extend(say("Your diagnosis is recorded. The feedback comes at the end."));
+            }
+            return Some(requests);
         }
         let debrief = Debrief::begin(investigation);
         let (saved, damage) = saved_history(context.options);
@@ -175,9 +203,9 @@ impl OnCall {
         }
         offers.push(Offer::new(&[Command::OpenLab], "lab", "Opens a new cluster. The case waits."));
         offers.push(Offer::new(&[Command::OPEN], "done", text::ENDING));
-        for (command, _, label) in
-            controls::probes(system).iter().chain(&controls::actions(seen, self.selected))
-        {
+        let actions = controls::actions(seen, self.selected);
+        let actions = actions.iter().filter(|_| self.purpose != Purpose::Guided);
+        for (command, _, label) in controls::probes(system).iter().chain(actions) {
             offers.push(match command {
                 Command::ShedLoad => Offer::new(&[*command], label, text::shedding(system)),
                 _ => Offer::of(*command, label),
@@ -187,7 +215,7 @@ impl OnCall {
             Offer::new(&[controls::CHARTS], "node's charts", "Shows the node's charts and log."),
             Offer::of(Command::Logs, "all logs"),
         ]);
-        if !self.is_exam {
+        if self.purpose != Purpose::Exam {
             offers.push(Offer::new(&[Command::Hint], "hint", "Shows a hint. It takes no time."));
         }
         offers
@@ -220,6 +248,7 @@ impl Commands for OnCall {
         let leaves = match self.page {
             Some(Page::Details) => "Returns to the marks.",
             Some(_) => "Returns to the dashboard.",
+            None if self.purpose == Purpose::Guided => "Returns to the page before the case.",
             None => "Goes to the home screen. The case stays open.",
         };
 

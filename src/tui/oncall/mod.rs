@@ -7,6 +7,7 @@ mod controls;
 mod dashboard;
 mod debrief;
 pub(crate) mod excerpt;
+mod guide;
 mod keys;
 mod node_table;
 mod pages;
@@ -28,6 +29,7 @@ use crate::oncall::Node;
 use crate::oncall::case::dealer::Dealer;
 use crate::oncall::case::number::{CaseNumber, Level};
 use crate::oncall::debrief::Debrief;
+use crate::oncall::guide::Advice;
 use crate::oncall::history::{History, PROGRESS_NAME};
 use crate::oncall::investigation::Investigation;
 
@@ -38,6 +40,14 @@ enum Phase {
     /// The diagnosis is marked, and the reruns are in progress.
     Rerunning(Box<Debrief>),
     Debriefing(Box<Debrief>, Box<text::Report>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Purpose {
+    Practice,
+    /// A rehearsal of the exam, with advice on every step.
+    Guided,
+    Exam,
 }
 
 #[derive(Debug)]
@@ -53,7 +63,7 @@ pub(crate) struct OnCall {
     /// The first visible row of that page, or of the debrief.
     scroll: usize,
     hints_shown: usize,
-    is_exam: bool,
+    purpose: Purpose,
 }
 
 /// Reads the saved results. Also returns a message for the user if they are damaged.
@@ -73,16 +83,29 @@ impl OnCall {
             page: None,
             scroll: 0,
             hints_shown: 0,
-            is_exam: false,
+            purpose: Purpose::Practice,
         }
     }
 
     pub fn for_exam(number: CaseNumber) -> OnCall {
         OnCall {
-            is_exam: true,
+            purpose: Purpose::Exam,
             name: "the exam's on-call case".to_owned(),
             ..OnCall::new(number, History::default())
         }
+    }
+
+    pub fn guided(number: CaseNumber) -> OnCall {
+        OnCall {
+            purpose: Purpose::Guided,
+            name: "the guided on-call case".to_owned(),
+            ..OnCall::new(number, History::default())
+        }
+    }
+
+    fn advice(&self) -> Option<Advice> {
+        let Phase::Investigating(it) = &self.phase else { return None };
+        (self.purpose == Purpose::Guided).then(|| it.advice(self.selected))
     }
 
     /// Begins the case `number`, or else a new one at `level` or at the learner's own. The results
@@ -108,7 +131,7 @@ impl Screen for OnCall {
     }
 
     fn allows_lab(&self) -> bool {
-        !self.is_exam
+        self.purpose == Purpose::Practice
     }
 
     fn terms(&self) -> Vec<(&'static str, String)> {
@@ -148,7 +171,7 @@ impl Screen for OnCall {
                 Phase::Dealing(dealer) => {
                     if let Some(case) = dealer.step() {
                         let mut investigation = Investigation::new(case);
-                        investigation.dashboard.is_exam = self.is_exam;
+                        investigation.dashboard.is_exam = self.purpose != Purpose::Practice;
                         self.phase = Phase::Investigating(Box::new(investigation));
                     }
                 }
@@ -168,7 +191,10 @@ impl Screen for OnCall {
     fn aloud(&self) -> String {
         match &self.phase {
             Phase::Dealing(_) | Phase::Rerunning(_) => "Please wait.".to_owned(),
-            Phase::Investigating(it) => dashboard::aloud(&it.dashboard, self.selected),
+            Phase::Investigating(it) => {
+                let advice = self.advice().map(|it| guide::sentence(it, self.selected) + " ");
+                advice.unwrap_or_default() + &dashboard::aloud(&it.dashboard, self.selected)
+            }
             Phase::Debriefing(_, report) => {
                 format!(
                     "{} Recommended: {} Still open: {}",
@@ -191,11 +217,12 @@ impl Screen for OnCall {
         let mut hidden = 0;
         match (&self.phase, self.page) {
             (Phase::Dealing(dealer), _) => {
-                frame.draw_dealing((self.number, self.is_exam), dealer.steps());
+                frame
+                    .draw_dealing((self.number, self.purpose != Purpose::Practice), dealer.steps());
             }
             (Phase::Rerunning(debrief), _) => frame.draw_rerunning(self.number, debrief.progress()),
             (Phase::Investigating(it), None) => {
-                dashboard::draw(&mut frame, &it.dashboard, self.selected, drawn);
+                dashboard::draw(&mut frame, &it.dashboard, self.selected, self.advice(), drawn);
             }
             (Phase::Investigating(it), Some(page)) => {
                 hidden = frame.draw_page(page, &it.dashboard, self.selected, self.scroll);

@@ -9,7 +9,7 @@ use crate::lab::incidents;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lessons::story::format::Beat;
-use crate::lessons::story::markup;
+use crate::lessons::story::{markup, retry};
 use crate::lessons::{self, LESSONS};
 use crate::tui::input::command::Command;
 use crate::tui::page::{self, ending};
@@ -48,6 +48,23 @@ fn offers(screen: &LessonScreen) -> Vec<String> {
     exercises.chain(moments).zip(1..).map(|(title, key)| format!("{key} {title}")).collect()
 }
 
+/// Says where `Enter` leads, unless that is the next lesson.
+fn next_step(screen: &LessonScreen) -> Option<(&'static str, String)> {
+    let player = &screen.player;
+    if player.passes() {
+        let task = lessons::task_after(&screen.name)?;
+        let title = builtin::field(LESSONS.iter().find(|it| it.0 == task)?.1, "title")?;
+        return Some(("Your turn", format!("{title}. You inject the fault yourself.")));
+    }
+    let text = match player.shortfall() - player.streak() {
+        _ if !retry::has_questions(&screen.name) => "Answer the missed questions again.".to_owned(),
+        1 => "To pass, get one other question right.".to_owned(),
+        count => format!("To pass, get {count} other questions right in a row."),
+    };
+    let has_missed = player.has_retried() && player.streak() == 0;
+    Some(("Retry", if has_missed { format!("You missed the last one. {text}") } else { text }))
+}
+
 /// Lists each label with its text.
 pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
     let (story, score) = (&screen.player.story, screen.player.score());
@@ -57,8 +74,9 @@ pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
     );
     let verdict = match score.asked {
         0 => ("Done", story.goal.clone()),
-        _ if screen.player.passes() => ("Passed", format!("{result} {}", story.goal)),
-        _ => ("Not passed", format!("{result} You need {}.", score.needed())),
+        _ if screen.player.shortfall() == 0 => ("Passed", format!("{result} {}", story.goal)),
+        _ if screen.player.passes() => ("Passed", format!("You passed the retry. {}", story.goal)),
+        _ => ("Not passed", format!("{result} You need {}.", story.pass_mark())),
     };
     let missed = (!screen.player.passes()).then(|| ("Missed", missed(screen)));
     let offers = offers(screen).join("\n");
@@ -66,6 +84,7 @@ pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
     let incident = story.incident.as_deref().and_then(incidents::find);
     let all = [
         Some(verdict),
+        next_step(screen),
         missed,
         story.takeaway.clone().map(|it| ("Remember", it)),
         Some(("Terms", story.terms().join(", "))).filter(|it| !it.1.is_empty()),

@@ -14,7 +14,7 @@ const REPLAY: Command = Command::Action(Action::Run);
 
 impl LessonScreen {
     fn save(&self, context: &Context<'_>) -> Vec<Request> {
-        let wrong = (context.options.keep)(&self.name, &self.player.progress).err();
+        let wrong = (context.options.keep)(&self.name, &self.lesson().progress).err();
         wrong.map(Request::Say).into_iter().chain([Request::Saved]).collect()
     }
 
@@ -24,12 +24,13 @@ impl LessonScreen {
         if self.player.turn().chosen.len() == before {
             return say("There is no such choice here.");
         }
+        self.note_retry_answer();
         self.begin_motion(LEAD_US);
         self.save(context)
     }
 
     pub(super) fn next_lesson(&self) -> Option<&str> {
-        self.player.story.next.as_deref().or_else(|| lessons::after(&self.name))
+        lessons::next_in_course(&self.name).or(self.player.story.next.as_deref())
     }
 
     pub(super) fn exercise(&self) -> Option<Exercise> {
@@ -40,14 +41,17 @@ impl LessonScreen {
         let open = |name: &str| vec![Request::Close, Request::Open(Start::Lesson(name.to_owned()))];
         Some(match command {
             Command::OPEN if !self.player.passes() => {
-                self.player.retry_missed();
-                self.begin_motion(0);
+                self.begin_retry();
                 Vec::new()
             }
+            Command::OPEN if let Some(task) = lessons::task_after(&self.name) => open(task),
             Command::OPEN | Command::Skip => {
                 self.next_lesson().map_or_else(|| vec![Request::Close], open)
             }
-            Command::RestartStep => open(&self.name),
+            Command::RestartStep => {
+                self.restart();
+                Vec::new()
+            }
             Command::Practise => {
                 vec![Request::Practise(self.exercise().map(|_| self.name.clone())?)]
             }
@@ -87,6 +91,10 @@ impl LessonScreen {
                     hints.name(Command::Skip)
                 ))
             }
+            None if self.failed.is_some() => {
+                self.continue_retry();
+                Vec::new()
+            }
             None => {
                 self.player.next();
                 self.begin_motion(0);
@@ -109,6 +117,7 @@ impl LessonScreen {
         match command {
             Command::BACK => return Some(vec![Request::Close]),
             Command::Glossary => return Some(vec![Request::Glossary(self.player.text().plain())]),
+            Command::StepBack if self.failed.is_some() => self.leave_retry(),
             Command::StepBack if !self.player.back() => {
                 return Some(say("This is the start of the lesson."));
             }
@@ -123,9 +132,9 @@ impl LessonScreen {
             REPLAY => self.begin_motion(LEAD_US * 2 / 3),
             Command::OpenLab => {
                 let mut lab =
-                    Lab::new(self.player.session().clone(), self.player.story.title.clone());
+                    Lab::new(self.lesson().session().clone(), self.player.story.title.clone());
                 lab.running = false;
-                if let Some(at) = self.player.turn().picture().sample() {
+                if let Some(at) = self.lesson().turn().picture().sample() {
                     lab.show_sample(at);
                 }
                 let back =
@@ -134,6 +143,7 @@ impl LessonScreen {
             }
             Command::Skip if self.player.is_open() => {
                 self.player.skip();
+                self.note_retry_answer();
                 self.begin_motion(LEAD_US);
                 return Some(self.save(context));
             }
@@ -165,20 +175,17 @@ impl Commands for LessonScreen {
             let next = if self.next_lesson().is_some() { "next lesson" } else { "finish" };
             let (leave, has_failed) = ("Leaves this lesson.", !player.passes());
             let offers = player.story.exercises.len() + player.story.moments.len();
+            let first = if has_failed {
+                Some(Offer::new(&[Command::OPEN], "retry", "Asks only what you need to pass."))
+            } else {
+                let task = Offer::new(&[Command::OPEN], "your turn", "Opens this lesson's task.");
+                lessons::task_after(&self.name).map(|_| task)
+            };
+            let onwards = if first.is_some() { Command::Skip } else { Command::OPEN };
             vec![
-                has_failed.then(|| {
-                    Offer::new(
-                        &[Command::OPEN],
-                        "try those again",
-                        "Asks the missed questions again.",
-                    )
-                }),
-                Some(Offer::new(
-                    &[if has_failed { Command::Skip } else { Command::OPEN }],
-                    next,
-                    leave,
-                )),
-                has_failed.then(|| Offer::of(Command::RestartStep, "start over")),
+                first,
+                Some(Offer::new(&[onwards], next, leave)),
+                has_failed.then(|| Offer::of(Command::RestartStep, "read again")),
                 (offers > 0).then(|| {
                     Offer::new(
                         &CLASSES[..offers],

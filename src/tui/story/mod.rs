@@ -6,6 +6,7 @@ mod end_page;
 pub(crate) mod figure;
 mod keys;
 mod page;
+mod retry;
 #[cfg(test)]
 mod tests;
 
@@ -31,6 +32,8 @@ use crate::tui::views::view_inputs::Drawn;
 pub(crate) struct LessonScreen {
     pub name: String,
     pub player: Player,
+    /// The failed lesson, while `player` has a question of its retry.
+    failed: Option<Player>,
     /// For how long the latest motion has played, or `None` once it is over.
     played_us: Option<u64>,
     selected: Option<usize>,
@@ -44,8 +47,16 @@ pub(crate) struct LessonScreen {
 impl LessonScreen {
     pub fn new(name: String, player: Player) -> LessonScreen {
         let (played_us, selected, dashboard, file_error) = (None, None, None, None);
-        let mut screen =
-            LessonScreen { name, player, played_us, selected, scroll: 0, dashboard, file_error };
+        let mut screen = LessonScreen {
+            name,
+            player,
+            failed: None,
+            played_us,
+            selected,
+            scroll: 0,
+            dashboard,
+            file_error,
+        };
         screen.begin_motion(0);
         screen
     }

@@ -27,7 +27,7 @@ const ROOMY_FROM: u16 = 20;
 pub(super) fn title(screen: &LessonScreen) -> String {
     let index = LESSONS[..COURSE].iter().position(|it| it.0 == screen.name);
     let number = index.map(|it| format!("{}  ", it + 1)).unwrap_or_default();
-    number + &screen.player.story.title
+    number + &screen.player.story.title + if screen.failed.is_some() { ": retry" } else { "" }
 }
 
 /// Draws the keys that fit into the last row, or a notice instead. Returns what is left above.
@@ -71,14 +71,16 @@ impl Layout<'_> {
     }
 
     fn is_tall(&self) -> bool {
-        self.page.height >= TALL_FROM
+        self.page.height >= TALL_FROM || self.screen.failed.is_some()
     }
 
     /// Wraps the puzzle, which the lesson opens with.
     fn puzzle(&self) -> Vec<Spans> {
         let story = &self.screen.player.story;
-        let text = story.puzzle.as_deref().or(story.question.as_deref()).unwrap_or_default();
-        let mut rows = spans::paragraph(StyleRole::Accent, text, self.width().into());
+        let text = story.puzzle.as_ref().or(story.question.as_ref());
+        // Without its label, it would be read as the caption of the first picture.
+        let text = text.map(|it| format!("Puzzle: {it}")).unwrap_or_default();
+        let mut rows = spans::paragraph(StyleRole::Accent, &text, self.width().into());
         rows.extend((self.is_tall() && !rows.is_empty()).then(Vec::new));
         rows
     }
@@ -133,7 +135,7 @@ pub(super) fn draw(
     let (page, player) = (page::area(area), &screen.player);
     let (layout, mut canvas) =
         (Layout { screen, page }, Canvas { buf, theme: context.theme, area: page });
-    page::draw_header(&title(screen), player.position(), page, &mut canvas);
+    page::draw_header(&title(screen), screen.dots(), page, &mut canvas);
     let body =
         draw_footer(screen, context, split_top(page, 1 + layout.gap()).1, &mut canvas, drawn);
     let (text, split) = Phrase::of_two(player.beat().texts(), &player.turn().subject);

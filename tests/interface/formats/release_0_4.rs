@@ -65,11 +65,12 @@ fn its_lessons_talks_and_templates_keep_their_results() {
 }
 
 #[test]
-fn its_half_finished_lessons_go_on_without_a_notice() {
+fn its_half_finished_lessons_go_on() {
     stored::assert_progress_round_trips("3807767d/progress.json");
     let kept = |lesson: &str| progress_of("3807767d/progress.json", lesson);
     stored::assert_lesson_resumes("dead-or-silent", kept);
-    assert!(open_lesson("fault-error-failure", kept).toast.is_none(), "a second attempt");
+    let failed = text(&mut open_lesson("fault-error-failure", kept), 80, 24);
+    assert!(failed.contains("Not passed") && failed.contains("Enter retry"), "{failed}");
     stored::assert_exam_resumes_at(2, kept);
 }
 

@@ -73,10 +73,11 @@ pub fn assert_progress_round_trips(file: &str) {
     assert_eq!(json(&Progress::read(&stored).expect("it is valid").write()), json(&stored));
 }
 
+/// The lesson was left some steps after its last answer, so it goes back to that, and says so.
 pub fn assert_lesson_resumes(name: &str, kept: LoadProgress) {
     let mut lesson = open_lesson(name, kept);
     let mut fresh = open_lesson(name, |_| Ok(LessonProgress::default()));
-    assert!(lesson.toast.is_none() && fresh.toast.is_none());
+    assert!(lesson.toast.take().is_some() && fresh.toast.is_none());
     assert_ne!(text(&mut lesson, 80, 24), text(&mut fresh, 80, 24));
 }
 

@@ -137,7 +137,7 @@ impl Tutor {
                 offer(Input::Skip, "x", "show me");
             }
             (LessonStep::Do(task), _) => {
-                if self.hints_shown < task.hints.len() {
+                if self.hints_shown < task.hints.len() && self.completes_at.is_none() {
                     offer(Input::Hint, "i", "hint");
                 }
                 let does = if self.completes_at.is_some() { "skip ahead" } else { "show me" };
@@ -371,6 +371,9 @@ impl PageWriter<'_> {
                 (None, None) => if is_missed { PLAYING_OUT } else { GOAL_NOT_MET_YET }.to_owned(),
             };
             self.blocks.push(Block::Text(text));
+        }
+        if self.tutor.completes_at.is_some() {
+            return;
         }
         for (k, hint) in task.hints.iter().take(self.tutor.hints_shown).enumerate() {
             let text = self.fill_placeholders(hint, None);

@@ -51,11 +51,12 @@ impl PageWriter<'_> {
                 let caused = display_names::for_property(found.property).violation;
                 format!("The run has {}{}.", a(caused), needed.unwrap_or_default())
             }
+            _ if session.scene().clients == 0 => "No guarantee has broken.".to_owned(),
             _ if is_latent => {
                 format!("That fault is still latent: nothing has activated it, and {served}.")
             }
             (_, Some(by)) => format!(
-                "No guarantee has broken: {} contained an error, and {served}.",
+                "No guarantee has broken: an error was masked by {}, and {served}.",
                 mechanisms::title(by)
             ),
             _ => format!("No guarantee has broken: the system tolerates that, and {served}."),

@@ -13,7 +13,7 @@ use crate::tui::views::view_inputs::{Pane, Selection};
 
 pub(super) type Requirement = fn(&Context<'_>) -> Result<(), Text>;
 
-const PAUSED: Text = "The lesson has paused the run. Press Enter to continue.";
+const PAUSED: Text = "The lesson has paused the run. The keys at the bottom go on.";
 
 pub(super) fn require(holds: bool, otherwise: Text) -> Result<(), Text> {
     holds.then_some(()).ok_or(otherwise)

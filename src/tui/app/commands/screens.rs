@@ -58,6 +58,9 @@ pub(super) static SCREENS: &[Definition] = &[
         .on(&[Lesson, OnCall, Design]),
     define(Command::Skip, "skip", "show me", &["x"], "Skips ahead, or shows the answer.")
         .on(&[Lesson, Story]),
+    define(Command::SkipTask, "skip-task", "skip the task", &["n"],
+        "Goes on with the course, without this task.")
+        .on(&[Lesson]),
     define(Command::RestartStep, "restart-step", "restart the step", &["r"],
         "Restarts the step, or a lesson that was not passed.")
         .on(&[Lesson, Story]),

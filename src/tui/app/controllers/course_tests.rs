@@ -16,11 +16,11 @@ use crate::tui::oncall::OnCall;
 use crate::tui::story::LessonScreen;
 use crate::tui::{Options, Start, State, app};
 
-fn begin(name: &str) -> State {
+pub(super) fn begin(name: &str) -> State {
     State::new(Start::Lesson(name.into()), Options::default()).expect("the standard keys")
 }
 
-fn guide(state: &State) -> &LessonController {
+pub(super) fn guide(state: &State) -> &LessonController {
     state.lab.as_ref().and_then(|lab| lab.guide.as_deref()).expect("a lesson is open")
 }
 
@@ -118,7 +118,7 @@ fn screen(state: &mut State) -> String {
     screen_of(state, (120, 36))
 }
 
-fn screen_of(state: &mut State, size: (u16, u16)) -> String {
+pub(super) fn screen_of(state: &mut State, size: (u16, u16)) -> String {
     let mut buf = Buffer::empty(Rect::new(0, 0, size.0, size.1));
     state.size = size;
     app::draw::draw(state, buf.area, &mut buf);

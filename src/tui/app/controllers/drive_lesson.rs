@@ -68,9 +68,10 @@ fn report_setback(state: &mut State, setback: Option<Setback>) {
         Setback::NothingAnswered => {
             "You left before the first question, so the lesson starts again."
         }
+        Setback::LastAnswer => "The lesson resumes just after your last answer.",
         Setback::Start => "This lesson has changed since you left it, so it starts again.",
         Setback::EarlierStep => {
-            "This lesson has changed since you left it, so you go back a little."
+            "This lesson has changed since you left it, so it resumes at an earlier step."
         }
     });
 }
@@ -95,12 +96,21 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 /// Carries out a command, if the open lesson's current page has a use for it. Returns whether it
 /// had.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
-    let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
+    let Some(lab) = state.shown_lab() else { return false };
+    let Some(lesson) = &lab.guide else { return false };
     let count = lesson::blocks::open_choices(&lesson.page.blocks).len();
     match command {
         Command::OPEN if let Some(index) = lesson.selected => choose(state, index),
         _ if let Some(input) = lesson.input_for(command) => step(state, input),
         _ if !lesson.leads() => return false,
+        Command::OPEN
+            if lesson.tutor().has_missed_goal(lab.session()) && lesson.locked().is_some() =>
+        {
+            step(state, Input::Restart);
+            perform(state, Command::Hint);
+        }
+        Command::OPEN if lesson.offers(Command::Hint) => step(state, Input::Hint),
+        Command::SkipTask if let Some(next) = lesson.after_skipping() => open(state, next),
         Command::OpenIncident if let Some(name) = lesson.incident() => {
             let start = builtin_content::open_incident(name);
             state.open_or_report(start);

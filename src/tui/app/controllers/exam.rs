@@ -1,25 +1,23 @@
-//! Runs the on-call cases of the final exam, whose other steps are those of a lesson.
+//! Runs the on-call cases of the exam and of its rehearsal, whose other steps are those of a lesson.
 
 use std::hash::{BuildHasher, RandomState};
 
-use crate::lessons::{EXAM, LESSONS};
-use crate::oncall::course::exam_case;
+use crate::lessons::{EXAM, GUIDED_CASE, LESSONS};
+use crate::oncall::course::{exam_case, guided_case};
 use crate::tui::app::state::State;
 use crate::tui::oncall::OnCall;
 
-/// Opens the case that the exam's current step announces. Returns whether there is one to solve.
+/// Opens the case that the current step announces. Returns whether there is one to solve.
 pub(super) fn open_case(state: &mut State) -> bool {
-    let Some(lab) = state.shown_lab() else { return false };
-    let Some(tutor) = lab.guide.as_ref().filter(|it| it.name == EXAM).map(|it| it.tutor()) else {
-        return false;
+    let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
+    let (tutor, step) = (lesson.tutor(), lesson.tutor().current_step().name());
+    let case = match &*lesson.name {
+        _ if tutor.given(step).is_some() => None,
+        EXAM => exam_case(tutor.sitting(), step).map(OnCall::for_exam),
+        GUIDED_CASE => guided_case(step).map(OnCall::guided),
+        _ => None,
     };
-    let step = tutor.current_step().name();
-    let Some(number) = exam_case(tutor.sitting(), step).filter(|_| tutor.given(step).is_none())
-    else {
-        return false;
-    };
-    state.push_screen(OnCall::for_exam(number));
-    true
+    case.map(|it| state.push_screen(it)).is_some()
 }
 
 /// Returns a number that differs between learners. A browser gives `RandomState` no randomness, so the

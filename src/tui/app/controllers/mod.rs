@@ -8,6 +8,8 @@ pub(crate) mod common_keys;
 mod course_tests;
 pub mod design;
 pub mod drive_lesson;
+#[cfg(test)]
+mod evidence_tests;
 mod exam;
 pub mod help_text;
 pub mod load_user_lessons;
@@ -18,6 +20,8 @@ pub(crate) mod open_explanation;
 pub(crate) mod open_full_screen_pages;
 pub mod open_home_selection;
 pub mod palette_keys;
+#[cfg(test)]
+mod path_tests;
 pub(crate) mod prompt_keys;
 pub(crate) mod run_spaced_review;
 mod talk_keys;

@@ -146,7 +146,13 @@ impl Keymap {
         // binds the same key as one of these, drop the default on the screens where both apply.
         self.bindings.retain(|&default| {
             let mut own = changes.iter().flat_map(BindingOverride::bindings);
-            !(is_newer(default.command) && own.any(|own| conflict(own, default)))
+            // A task takes the lab's keys too, so skipping it must not hide one of those.
+            let is_hidden = |own: Binding| {
+                default.command == Command::SkipTask
+                    && (own.scope, own.key) == (Scope::Lab, default.key)
+                    && !DEFAULTS.contains(&own)
+            };
+            !(is_newer(default.command) && own.any(|own| conflict(own, default) || is_hidden(own)))
         });
         self.bindings.retain(|binding| is_unchanged(binding.command, &changes));
         self.bindings.extend(changes.iter().flat_map(BindingOverride::bindings));

@@ -60,8 +60,15 @@ pub(in crate::tui::oncall) fn page(seen: &Dashboard, has_room: bool) -> Vec<Stri
     let Telemetry { system, firing, .. } = &seen.telemetry;
     let now = if firing.is_empty() { "no alert".into() } else { alerts(*system, firing) };
     let (page, now) = (paged(seen), format!("Last 2 s: {now}."));
-    let task =
-        "Diagnose it and restore service. Time passes only when you probe or act.".to_owned();
+    let aim = if seen.is_exam {
+        "Name the faulty node and its class"
+    } else {
+        "Diagnose it and restore service"
+    };
+    let task = format!(
+        "{aim}. Time passes only when you {}.",
+        if seen.is_exam { "probe" } else { "probe or act" }
+    );
     match (has_room, seen.steps_left) {
         (true, _) => vec![page, now, task],
         (false, STEPS) => vec![page, task],
@@ -194,7 +201,8 @@ pub(super) fn responses(all: Responses) -> String {
     ];
     let parts = parts.iter().filter(|(count, _)| *count > 0);
     let mut parts: Vec<String> = parts.map(|(count, what)| format!("{count} {what}")).collect();
-    parts.extend(all.median.map(|median| format!("median {}", latency(median))));
+    let whose = if all.failed() + all.redirected > 0 { " if served" } else { "" };
+    parts.extend(all.median.map(|median| format!("median {}{whose}", latency(median))));
     parts.join(", ")
 }
 

@@ -1,0 +1,200 @@
+//! Follows `Enter` through the course: the tasks, the retries and the guided case.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
+use super::course_tests::{begin, guide, screen_of};
+use crate::lessons::format::LessonStep;
+use crate::lessons::story::format::Beat;
+use crate::lessons::story::player::Player;
+use crate::lessons::{COURSE, EXAM, GUIDED_CASE, LESSONS, LessonProgress, TASKS};
+use crate::tui::input::Code;
+use crate::tui::story::LessonScreen;
+use crate::tui::{Options, Start, State, app};
+
+thread_local! {
+static SAVED: RefCell<LessonProgress> = RefCell::default();
+}
+
+/// Starts the program again, with the progress that this test has saved.
+fn reopen(name: &str) -> State {
+    let options = Options {
+        kept: |_| Ok(SAVED.with_borrow(Clone::clone)),
+        keep: |_, now| {
+            SAVED.with_borrow_mut(|it| it.go_on(now.clone()));
+            Ok(())
+        },
+        ..Options::default()
+    };
+    State::new(Start::Lesson(name.into()), options).expect("the standard keys")
+}
+
+fn press(state: &mut State, keys: &str) {
+    for key in keys.chars() {
+        app::input(
+            state,
+            match key {
+                '\n' => Code::Enter,
+                '→' => Code::Right,
+                '↓' => Code::Down,
+                _ => Code::Char(key),
+            },
+        );
+    }
+}
+
+fn screen(state: &mut State) -> String {
+    screen_of(state, (80, 24))
+}
+
+fn player(state: &State) -> &Player {
+    &state.app().top_as::<LessonScreen>().expect("a lesson is open").player
+}
+
+fn answer(state: &mut State, knows: bool) {
+    let key = match player(state).beat() {
+        Beat::Ask { options, .. } => options.iter().position(|it| it.is_right() == knows),
+        _ => None,
+    };
+    press(state, &key.map_or("x".to_owned(), |it| (it + 1).to_string()));
+}
+
+fn finish(state: &mut State, knows: bool) {
+    while !player(state).is_over {
+        answer(state, knows);
+        press(state, "\n");
+    }
+}
+
+/// Presses the keys that the screen offers for a fault, on as many nodes as the task allows.
+fn inject(state: &mut State) {
+    for _ in 0..3 {
+        let screen = screen(state);
+        let Some(bar) = screen.lines().find(|it| it.contains("INJECT")) else { break };
+        let digit = bar.chars().find(char::is_ascii_digit).expect("a key");
+        let letter = bar.split_once("then ").map_or("", |it| &it.1[..1]);
+        press(state, &format!("{digit}{letter}"));
+        if screen.contains("select (") {
+            press(state, "→");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn enter_and_the_keys_on_the_screen_lead_through_every_task_to_the_exam() {
+    let mut state = begin(LESSONS[0].0);
+    for ((lesson, _), task) in LESSONS[..COURSE].iter().zip(TASKS) {
+        assert_eq!(state.app().top_as::<LessonScreen>().map(|it| &*it.name), Some(*lesson));
+        finish(&mut state, true);
+        press(&mut state, "\n");
+        assert_eq!(guide(&state).name, task);
+        let mut injections = 0;
+        while !guide(&state).is_over() {
+            match guide(&state).tutor().current_step() {
+                LessonStep::Do(_) => {
+                    inject(&mut state);
+                    injections += 1;
+                }
+                LessonStep::Quiz(_) => press(&mut state, "1"),
+                _ => {}
+            }
+            (0..50).for_each(|_| app::tick(&mut state, 100_000, &mut || false));
+            assert!(guide(&state).tutor().is_closed(), "{}", screen(&mut state));
+            press(&mut state, "\n");
+        }
+        assert!(injections > 0 && guide(&state).tutor().passes(), "{task}");
+        press(&mut state, "\n");
+    }
+    assert_eq!(guide(&state).name, GUIDED_CASE);
+    press(&mut state, "\n");
+    while state.is_busy() {
+        app::tick(&mut state, 33_000, &mut || true);
+    }
+    // The guide's sentences must be true of this case, and a wrong answer must not end it.
+    for (keys, seen) in [
+        ("\n", "select n2"),
+        ("↓", "p ping"),
+        ("Rp", "20 of 20 answered"),
+        ("e", "n1:0/20, n3:20/20"),
+        ("1\n", "Not crash-stop"),
+        ("8", "hand in"),
+    ] {
+        press(&mut state, keys);
+        assert!(screen(&mut state).contains(seen), "{seen}\n{}", screen(&mut state));
+    }
+    press(&mut state, "\n\n\n\n");
+    assert_eq!(guide(&state).name, EXAM);
+}
+
+#[test]
+fn a_task_offers_only_its_keys_gives_hints_and_can_be_skipped() {
+    let mut state = begin("old-value");
+    let first = screen(&mut state);
+    assert!(
+        first.contains("8 partition") && !first.contains("crash-stop") && !first.contains("Hint"),
+        "{first}"
+    );
+    press(&mut state, "\n");
+    assert!(screen(&mut state).contains("Hint 1"));
+    press(&mut state, "1");
+    assert!(screen(&mut state).contains("Hint 2"));
+    press(&mut state, "n");
+    assert_eq!(player(&state).story.title, "The hierarchy of failure models");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_retry_asks_other_questions_also_after_quitting() {
+    let (name, mut state) = ("no-answer", reopen("no-answer"));
+    finish(&mut state, false);
+    let mut seen: BTreeSet<String> = player(&state).story.beats().map(|it| it.1.text()).collect();
+    // Reading it again, with the answers in mind, earns nothing.
+    press(&mut state, "r");
+    finish(&mut state, true);
+    for knows in [true, false, true, true, true] {
+        state = reopen(name);
+        assert!(
+            screen(&mut state).contains("Not passed")
+                && !SAVED.with_borrow(LessonProgress::is_passed)
+        );
+        press(&mut state, "\n");
+        assert!(seen.insert(player(&state).beat().text()));
+        answer(&mut state, knows);
+    }
+    press(&mut state, "\n");
+    assert!(screen(&mut state).contains("Passed") && SAVED.with_borrow(LessonProgress::is_passed));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_lesson_that_resumes_earlier_says_so_wherever_it_was_left() {
+    for name in ["fault-error-failure", "restarted"] {
+        SAVED.take();
+        let mut state = reopen(name);
+        while !player(&state).is_over {
+            let again = reopen(name);
+            let is_earlier = player(&again).position() < player(&state).position();
+            assert_eq!(again.toast.is_some(), is_earlier, "{name} {:?}", player(&state).position());
+            answer(&mut state, true);
+            press(&mut state, "\n");
+        }
+    }
+}
+
+#[test]
+fn an_answer_to_a_removed_question_brings_the_notice() {
+    let answers = ["beat:wait", "beat:rule"]
+        .map(|it| (it.to_owned(), crate::lessons::progress::Answer::default()));
+    SAVED.set(LessonProgress { answers: answers.into(), ..LessonProgress::default() });
+    assert!(screen(&mut reopen("which-protocol")).contains("has changed"));
+}
+
+#[test]
+fn a_users_own_key_for_a_fault_does_not_skip_the_task() {
+    let keys = Some(("keys.ron".to_owned(), r#"{ "partition": ["n"] }"#.to_owned()));
+    let options = Options { keys, ..Options::default() };
+    let mut state = State::new(Start::Lesson("old-value".into()), options).expect("valid keys");
+    press(&mut state, "nc");
+    assert!(guide(&state).runs());
+}
