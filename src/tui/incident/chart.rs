@@ -173,15 +173,18 @@ impl Scale {
 
 fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let (day, gauge, bottom) = (band.day, &band.indicator.gauge, area.bottom() - 1);
+    let tone = |at: usize| day.case_at(&band.indicator.states, at).map(|it| it.tone);
+    let now = day.current_sample();
     for column in 0..scale.width {
         let (x, samples) = (scale.x + column, scale.samples(column));
-        // The column at "now" must agree with the headline, so it is no mean.
-        let now = day.current_sample();
-        let samples = if samples.contains(&now) && !day.is_over() {
-            now..now + 1
-        } else {
-            samples.start..samples.end.min(now + 1)
-        };
+        let mut samples = samples.start..samples.end.min(now + 1);
+        // The column at "now" must agree with the headline, so it leaves an earlier state out.
+        if samples.contains(&now) {
+            samples.start = samples
+                .clone()
+                .rfind(|at| tone(*at) != tone(now))
+                .map_or(samples.start, |at| at + 1);
+        }
         if samples.is_empty() {
             glyph((x, bottom), '·', StyleRole::Border, theme, buf);
             continue;
@@ -189,8 +192,7 @@ fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: 
         let mean =
             samples.clone().map(|at| day.value(gauge, at)).sum::<f64>() / samples.len() as f64;
         // A dip that the indicator takes for noise is no error.
-        let is_good =
-            |at| day.case_at(&band.indicator.states, at).is_some_and(|it| it.tone == Tone::Good);
+        let is_good = |at| tone(at) == Some(Tone::Good);
         let style = match mean {
             _ if samples.clone().all(is_good) && mean > 0.5 => StyleRole::Contained,
             ..0.1 => StyleRole::Failure,

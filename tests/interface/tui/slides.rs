@@ -309,7 +309,8 @@ fn a_demo_has_only_its_own_messages_its_own_letters_and_a_true_title() {
 #[ignore = "slow"]
 fn the_chart_of_the_facebook_talk_is_at_zero_where_its_headline_says_so() {
     let mut state = open("talk/facebook-2021");
-    for (slide, is_down) in [(0, [false; 2]), (2, [false, true]), (4, [true; 2]), (8, [false; 2])] {
+    for (slide, is_down) in [(0, [false; 2]), (2, [false, true]), (4, [true; 2]), (10, [false; 2])]
+    {
         stand(&mut state, TalkPosition::stands(slide));
         for (width, height) in [(100, 30), (120, 36), (200, 60)] {
             let screen = text(&mut state, width, height);
