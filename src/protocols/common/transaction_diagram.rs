@@ -201,8 +201,12 @@ impl Transactions<'_> {
     pub fn diagram(&self, moment: &Moment<'_>) -> Diagram {
         let transaction = self.followed(moment).or_else(|| self.choose(moment));
         let is_followed = moment.followed.is_some();
+        // A lesson has no headline to say that nobody will release these locks.
+        let is_stuck = moment.is_in_lesson && moment.life(self.coordinator) == ProcessState::Down;
+        let tone = if is_stuck { Tone::Bad } else { Tone::Plain };
         let cells = |node: u16| {
-            let locks = self.locks(node, transaction.filter(|_| is_followed)).map(Cell::plain);
+            let locks =
+                self.locks(node, transaction.filter(|_| is_followed)).map(|it| Cell::of(tone, it));
             let (ended, commits) = self.outcomes(node).counts();
             let state = transaction.and_then(|it| self.state(moment, node, it));
             let cells = [state, locks].map(|cell| cell.unwrap_or_else(Cell::none));

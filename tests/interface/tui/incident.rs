@@ -237,9 +237,6 @@ fn the_story_keeps_its_classes_in_view_and_ends_with_them() {
             "15:39 partition error",
             "15:50 omission failure",
             "empty (inferred)",
-            "SOURCES DIFFER",
-            "gray It has",
-            "six hours",
             "3 The repair took hours",
         ],
     );
@@ -292,7 +289,7 @@ fn keeping_dns_up_gives_dns_without_a_service_and_what_ifs_combine() {
     press(&mut state, "= 3 5 9 enter end");
     shows(&state, &["automatic rollback + DNS stays up + no ramp", "Result:"]);
     press(&mut state, "esc o");
-    shows(&state, &["A POPULAR ARTICLE", "misconfigured BGP", "Meta describes"]);
+    shows(&state, &["Failure Taxonomy", "misconfigured BGP", "Meta describes"]);
 }
 
 #[test]

@@ -43,7 +43,8 @@ fn next_key(state: &State) -> Option<KeyCode> {
 #[ignore = "slow"]
 fn offered_keys_are_enough_to_finish_every_lesson() {
     let mut incidents = 0;
-    for (name, _) in LESSONS.iter().filter(|(name, _)| *name != "exam") {
+    // The on-call cases of these two have another screen, and their own tests.
+    for (name, _) in LESSONS.iter().filter(|(name, _)| !["exam", "guided-case"].contains(name)) {
         let mut state = begin(name);
         let mut pressed = 0;
         // Stop on reaching the lesson's last step, because pressing the key offered there would
