@@ -13,6 +13,7 @@ use super::player::Player;
 use crate::lessons::format::{self as released, LessonStep};
 use crate::lessons::tutor::shuffle_options;
 use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary, review_plan};
+use crate::sim::rng::mix;
 
 /// Returns whether the bank has questions on the lesson with this name.
 pub(crate) fn has_questions(lesson: &str) -> bool {
@@ -65,7 +66,9 @@ fn beat(step: &LessonStep) -> Option<Beat> {
 pub(crate) fn next_question(name: &str, lesson: &Player) -> Option<Player> {
     let (all, asked) = (questions(name), lesson.progress.retry_count());
     let mut question = all[asked.checked_rem(all.len())?].clone();
-    shuffle_options(&mut question, asked as u64);
+    // One order for all learners would favour some position, so it depends on their answers.
+    let choices = lesson.progress.answers.values().filter_map(|it| it.choice);
+    shuffle_options(&mut question, choices.fold(asked as u64, |seed, it| mix(seed) ^ it as u64));
     let steps = vec![Step { beats: vec![beat(&question)?], ..Step::default() }];
     let story = Story { steps, puzzle: None, question: None, ..Story::clone(&lesson.story) };
     Some(Player::resume(Arc::new(story), LessonProgress::default()))

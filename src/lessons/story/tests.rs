@@ -291,8 +291,12 @@ fn no_rule_about_the_actions_alone_solves_the_tasks() {
 #[ignore = "slow"]
 fn each_lesson_has_five_retry_questions_that_no_rule_predicts() {
     let (mut all, mut repeats) = (Vec::new(), Vec::new());
-    for ((name, _), story) in LESSONS.iter().zip(course()) {
+    let course = course();
+    for (((name, _), story), knows) in
+        LESSONS.iter().zip(&course).flat_map(|it| [(it, false), (it, true)])
+    {
         let mut lesson = template(LessonProgress::default());
+        finish(&mut lesson, knows);
         let mut texts: BTreeSet<String> = story.beats().map(|it| it.1.text()).collect();
         for _ in 0..5 {
             let question = super::retry::next_question(name, &lesson).expect(name);
