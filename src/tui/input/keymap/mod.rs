@@ -408,6 +408,8 @@ mod tests {
     fn no_key_for_a_lab_action_hides_a_key_of_a_lesson() {
         let of_lessons =
             DEFAULTS.iter().filter(|it| matches!(it.scope, Scope::Lesson | Scope::Story));
+        // This key is newer than users' keymaps, so there it is the one that gives way.
+        let of_lessons = of_lessons.filter(|it| it.command != Command::SkipTask);
         for default in of_lessons.filter(|it| {
             !it.command.applies_everywhere() && !matches!(it.command, Command::Action(_))
         }) {
