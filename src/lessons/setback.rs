@@ -46,7 +46,7 @@ impl Setback {
     }
 }
 
-/// Returns whether today's lesson cannot have left the saved progress of the current attempt.
+/// Returns whether the current attempt was saved by another revision of the lesson.
 fn has_changed(player: &Player) -> bool {
     let (saved, played) = (&player.progress, player.position().0 - 1);
     let keys: Vec<Option<String>> = player.story.beats().map(|it| it.1.key()).collect();

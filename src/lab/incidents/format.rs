@@ -418,7 +418,7 @@ pub struct Retelling {
     pub class: Option<Class>,
     pub says: String,
     pub but: String,
-    /// The difference in one line, for the last page.
+    /// The difference in one line, for the sources page.
     #[serde(default)]
     pub short: Option<String>,
 }
