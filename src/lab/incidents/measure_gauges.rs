@@ -97,7 +97,8 @@ impl IncidentRun {
         self.samples.iter().position(|it| it.faults.iter().any(is_users))
     }
 
-    /// Returns whether the scenario dictates a step that has occurred.
+    /// Returns whether the scenario dictates a step that has occurred. It does if the author says
+    /// so, or if the step follows directly from a timed fault, repair, command or action.
     pub fn is_scripted(&self, index: usize) -> bool {
         let step = self.incident.step(index);
         let is_at_input = self.occurred_at(index).is_some_and(|at| self.inputs.contains(&at));
