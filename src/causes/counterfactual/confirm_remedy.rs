@@ -1,7 +1,8 @@
 //! Decides whether a configuration change fixes a failure, from reruns with several seeds.
 //!
 //! Any change perturbs the timing, so one rerun can look better by chance. A change is a fix only
-//! if nearly all seeds agree, and if it does not cause a more serious kind of harm.
+//! if it removes at least a third of the harm, helps with four in five seeds, and does not cause a
+//! more serious kind of harm.
 
 use std::collections::BTreeSet;
 

@@ -14,6 +14,8 @@ pub(crate) struct SideEffect {
     pub newly_missed: Option<ObjectiveResult>,
 }
 
+/// Records the side effects of each fix. If rerunning every fault would exceed `FAULT_EVENTS_MAX`,
+/// only the faults of the same service are rerun.
 pub(super) fn record(audit: &Audit, rows: &mut [FaultResult], threads: usize) {
     let fixes = || rows.iter().flat_map(FaultResult::fixes);
     let fits = audit.baseline_events * (fixes().count() * rows.len()) as u64 <= FAULT_EVENTS_MAX;

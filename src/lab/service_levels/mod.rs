@@ -2,7 +2,7 @@
 //! kind and traffic source, and whether they meet the scenario's objectives.
 //!
 //! A [`Recorder`] collects the requests from a trace, and [`Recorder::levels`] measures them.
-//! `docs/service-levels.md` defines every figure.
+//! `docs/service-levels.md` describes the objectives.
 
 mod objectives;
 mod queues;
