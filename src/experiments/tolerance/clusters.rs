@@ -105,6 +105,7 @@ pub(super) static CLUSTERS: [Cluster; 14] = [
                  a later write counts as a success.",
         ..LEADERLESS
     },
+    // Each node has its own zone, so that the zone failure spares the lock server.
     Cluster {
         entry: &primary_backup::ENTRY,
         protocol: "PrimaryBackup()",
