@@ -334,6 +334,10 @@ fn conflict(one: Binding, other: Binding) -> bool {
 ///
 /// Those screens once had fixed keys, so a keymap of that time did not mean to displace them.
 fn gives_way(own: Binding, default: Binding) -> bool {
+    // This is called for every pair of bindings, and the checks below search the commands.
+    if (own.key, own.scope) != (default.key, default.scope) {
+        return false;
+    }
     let is_action = |binding: Binding| matches!(binding.command, Command::Action(_));
     let has_priority = match default.scope {
         Scope::Lab | Scope::Manual | Scope::Talk => false,
@@ -341,8 +345,7 @@ fn gives_way(own: Binding, default: Binding) -> bool {
         Scope::Lesson | Scope::Story => true,
         _ => !own.command.applies_everywhere(),
     };
-    (own.key, own.scope) == (default.key, default.scope)
-        && has_priority
+    has_priority
         && (is_action(own) && !DEFAULTS.contains(&own))
         && (!is_action(default) && !default.command.is_contextual() && DEFAULTS.contains(&default))
 }
