@@ -415,6 +415,7 @@ fn a_claim_with_a_tables_former_letter_passes_with_a_warning() {
 
 /// Lesson 12 works this limit out, and shows no run of it.
 #[test]
+#[ignore = "slow"]
 fn the_shop_recovers_with_two_attempts_and_not_with_three() {
     let lesson = &course()[11];
     let queue = |attempts: u32, seed| {

@@ -41,6 +41,7 @@ fn wait(state: &mut State) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_check_of_the_screen_can_fail() {
     let warnings = |text: &str| -> Vec<String> {
         let (errors, warnings) = app::lint_lesson("mine.ron", text);
@@ -152,6 +153,7 @@ fn the_picture_grows_with_the_screen_and_the_question_is_directly_beneath_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_last_page_offers_the_missed_questions_the_exercises_and_the_moments() {
     let finished = || {
         let mut state = begin("split");

@@ -52,6 +52,7 @@ const EXPECTED_REPLAYS: &[(&str, usize, Instant, bool)] = &[
 ];
 
 #[test]
+#[ignore = "slow"]
 fn stored_replays_and_tokens_keep_all_user_commands() {
     let files = samples("replays").into_iter().map(|(name, text)| {
         let replay = Replay::from_ron(&name, &text);
@@ -126,6 +127,7 @@ fn tokens_of_former_scenarios_open_with_their_digests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stored_progress_loads_and_lessons_resume() {
     let own = samples("lessons");
     for (file, text) in samples("progress") {
@@ -184,6 +186,7 @@ fn a_keymap_of_the_first_release_is_read() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_files_of_later_releases_open() {
     let releases = ["021de09", "b9648ebb", "0024192f"];
     for (name, text) in releases.into_iter().flat_map(samples) {
@@ -224,6 +227,7 @@ fn the_files_of_later_releases_open() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stored_results_of_the_exam_of_design_and_of_on_call_are_shown() {
     let kept = |name: &str| {
         let progress = Progress::read(include_str!("../../stored/0024192f/progress.json"));

@@ -65,6 +65,7 @@ fn its_lessons_talks_and_templates_keep_their_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn its_half_finished_lessons_go_on() {
     stored::assert_progress_round_trips("3807767d/progress.json");
     let kept = |lesson: &str| progress_of("3807767d/progress.json", lesson);

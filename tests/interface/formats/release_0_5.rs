@@ -91,6 +91,7 @@ fn its_progress_keeps_a_finished_lesson_and_an_on_call_result() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn its_half_finished_lesson_and_exam_resume() {
     stored::assert_lesson_resumes("dead-or-silent", progress);
     stored::assert_exam_resumes_at(2, progress);

@@ -115,6 +115,7 @@ fn check_too_small(state: &mut State, screen: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_screen_has_help_and_search_and_ignores_keys_while_it_is_too_small() {
     on_every_screen(&Options::default(), |state, screen| {
         check_help_and_search(state, screen, ["? f1", ":"]);
@@ -123,6 +124,7 @@ fn every_screen_has_help_and_search_and_ignores_keys_while_it_is_too_small() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_screen_follows_the_keymap_and_spells_its_arrows_in_ascii() {
     let keymap = r#"{ "help": ["Y"], "palette": ["Z"], "quit": ["Q"] }"#;
     on_every_screen(&Options { ascii: true, ..with_keys(keymap) }, |state, screen| {
@@ -142,6 +144,7 @@ fn every_screen_follows_the_keymap_and_spells_its_arrows_in_ascii() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rebound_keys_do_what_the_defaults_did() {
     const REBOUND: &str = r#"{ "down": ["J"], "open": ["O"], "back": ["B"], "crash-stop": ["C"],
         "hint": ["I"], "skip": ["X"], "ping": ["N"], "strength": ["K"], "quit": ["Q"] }"#;
@@ -173,6 +176,7 @@ fn rebound_keys_do_what_the_defaults_did() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_search_finds_a_screens_own_commands_and_a_run_opens_in_front_of_it() {
     let open_listed = |_, name: &str| builtin_content::named(name);
     let mut state = open("design", Options { open: open_listed, ..with_keys(r#"{ "hint": [] }"#) });

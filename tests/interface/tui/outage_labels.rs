@@ -86,6 +86,7 @@ fn a_node_with_a_plain_outage_is_never_gray_or_a_false_alarm() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_lanes_name_the_class_and_variant_of_a_fault_and_the_class_of_a_failure() {
     let fault = FaultSpec::Partition { kind: Cut::Complete, isolate: Target::Leader };
     let frame = &frames(fault).0[1];

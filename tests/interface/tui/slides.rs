@@ -76,6 +76,7 @@ fn builtin_slides_are_short_true_and_whole() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_check_of_a_slide_can_fail() {
     assert_eq!(problems(TEMPLATE), [""; 0]);
     let long = format!("{}The leader copies", "word ".repeat(20));

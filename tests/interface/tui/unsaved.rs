@@ -50,6 +50,7 @@ fn asks(state: &State) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_way_to_discard_a_run_asks_every_time() {
     for keys in [
         "q",

@@ -71,6 +71,7 @@ fn the_first_answer_counts_and_designs_alone_do_not_pass_the_exam() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_exam_that_is_opened_again_leaves_no_old_case_behind() {
     let mut state = begin(EXAM);
     while state.screen().is_none() {

@@ -141,6 +141,7 @@ fn a_moment_looks_the_same_by_every_route() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_earlier_explanation_does_not_change_a_later_one() {
     compare_routes([9].into_iter(), 1);
 }

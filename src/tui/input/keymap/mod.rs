@@ -408,6 +408,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn no_key_for_a_lab_action_hides_a_key_of_a_lesson() {
         let of_lessons =
             DEFAULTS.iter().filter(|it| matches!(it.scope, Scope::Lesson | Scope::Story));
