@@ -7,6 +7,7 @@ mod cluster_claims;
 mod conditions;
 mod data_claims;
 mod endings;
+mod falsified;
 mod findings;
 mod lines;
 mod message_claims;

@@ -18,13 +18,13 @@ fn traitor(node: u16, to: &[u16]) -> Traitor {
     Traitor { node, lie_kind: LieKind::Contrary, to: to.to_vec() }
 }
 
-/// The decisions, message count and final states after the generals have agreed on one order.
+/// The decisions, messages and final states after the generals have agreed on one order.
 struct Outcome {
     /// The decisions of each general, indexed by node number minus one. There should be at most one
     /// each.
     decided: Vec<Vec<Option<Order>>>,
-    /// Number of messages sent.
-    messages: u64,
+    /// Each message with its sender and recipient.
+    delivered: Vec<(u16, u16, Message)>,
     states: Vec<State>,
 }
 
@@ -44,12 +44,13 @@ fn run_order(generals: &Generals, traitors: &[Traitor]) -> Outcome {
     let boot = |me| generals.boot(Address::Node(me), None, &mut outbox(me));
     let states = (1..=generals.nodes).map(boot).collect();
     let no_decisions = vec![Vec::new(); usize::from(generals.nodes)];
-    let mut run = Outcome { decided: no_decisions, messages: 0, states };
+    let mut run = Outcome { decided: no_decisions, delivered: Vec::new(), states };
     let mut in_flight = VecDeque::new();
     let call = CallId { client: Address::Client(1), serial: 1, attempt: 1 };
     let op = Op::Write { key: ATTACK.key, value: ATTACK.value };
     step(generals, traitors, &mut run, 1, Event::Request { call, op }, &mut in_flight);
     while let Some((from, to, msg)) = in_flight.pop_front() {
+        run.delivered.push((from, to, msg.clone()));
         let event = Event::Deliver { from: Address::Node(from), msg };
         step(generals, traitors, &mut run, to, event, &mut in_flight);
     }
@@ -83,7 +84,6 @@ fn step(
                         ByzantineSigner::new(Address::Node(me), lies.lie_kind, with.clone());
                     msg = generals.forge(state, &msg, Address::Node(to), &byzantine).unwrap_or(msg);
                 }
-                run.messages += 1;
                 in_flight.push_back((me, to, msg));
             }
             Effect::Note(ProtocolEvent::Decided { entry, .. }) => {
@@ -115,7 +115,7 @@ fn an_order_takes_as_many_messages_as_the_recursion_says() {
     for (nodes, depth, count) in [(4, 1, 9), (7, 2, 156), (10, 3, 3_609)] {
         assert_eq!(messages(nodes, depth), count);
         let run = run_order(&generals(nodes, depth, false), &[]);
-        assert_eq!(run.messages, count, "n = {nodes}");
+        assert_eq!(run.delivered.len() as u64, count, "n = {nodes}");
         assert!(loyal(&run, &[]).iter().all(|order| *order == Some(ATTACK)));
         assert_eq!(GeneralsSpec::default().depth_for(nodes), depth);
     }
@@ -196,60 +196,20 @@ fn missing_report_counts_as_retreat_and_does_not_block() {
     assert_eq!(decided.collect::<Vec<_>>(), [ATTACK.call], "two of three say so");
 }
 
-/// The two values that a lieutenant receives in a three-general army: the commander's order, and
-/// the other lieutenant's report of that order. `true` means "attack".
-type Inputs = (bool, bool);
-
-/// Delivers two messages to lieutenant `me` in a three-general army: the commander's order
-/// (`ordered`), and the other lieutenant's report of that order (`reported`). Returns the two
-/// values as `me` received them, with `true` for "attack".
-fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
-    let generals = generals(3, 1, false);
-    let other = 5 - me;
-    let mut state = generals.boot(Address::Node(me), None, &mut outbox(me));
-    let to_order = |attack: bool| attack.then_some(ATTACK);
-    let ours = Path::from_slice(&[1]);
-    let theirs = Path::from_slice(&[1, other]);
-    let msg = Message::Oral { slot: 1, order: to_order(ordered), path: ours.clone() };
-    generals.step(&mut state, Event::Deliver { from: Address::Node(1), msg }, &mut outbox(me));
-    // Read the commander's order from the lieutenant's state before delivering the second message.
-    // That message makes the lieutenant decide and discard the orders that it received.
-    let direct = state.hearing(1).map(|hearing| hearing.oral_order(&ours).is_some());
-    let msg = Message::Oral { slot: 1, order: to_order(reported), path: theirs };
-    let mut out = outbox(me);
-    generals.step(&mut state, Event::Deliver { from: Address::Node(other), msg }, &mut out);
-    assert!(state.hearing(1).is_none(), "it has heard all that there is");
-    (direct.expect("it listens"), reported)
-}
-
-/// Returns whether a lieutenant that follows `rule` attacks. `rule` is a truth table with one bit
-/// for each combination of the commander's order and the other lieutenant's report.
-fn obeys(rule: u8, (ordered, reported): Inputs) -> bool {
-    rule >> (u8::from(ordered) * 2 + u8::from(reported)) & 1 == 1
-}
-
 #[test]
-fn no_decision_rule_lets_three_generals_tolerate_a_traitor() {
-    let choices = [false, true];
-    for (second, third) in (0..16).flat_map(|a| (0..16).map(move |b| (a, b))) {
-        // Check whether a traitorous lieutenant can make the loyal lieutenant disobey a loyal
-        // commander (a violation of IC2).
-        let loses_to_lieutenant = choices.iter().any(|&order| {
-            choices.iter().any(|&lie| {
-                obeys(second, inputs_of(2, order, lie)) != order
-                    || obeys(third, inputs_of(3, order, lie)) != order
-            })
-        });
-        // Check whether a traitorous commander can make the two loyal lieutenants disagree (a
-        // violation of IC1).
-        let loses_to_commander = choices.iter().any(|&to_second| {
-            choices.iter().any(|&to_third| {
-                obeys(second, inputs_of(2, to_second, to_third))
-                    != obeys(third, inputs_of(3, to_third, to_second))
-            })
-        });
-        assert!(loses_to_lieutenant || loses_to_commander, "rules {second:04b} and {third:04b}");
-    }
+fn one_of_three_generals_cannot_tell_who_is_the_traitor() {
+    let generals = generals(3, 1, false);
+    // In both runs, n2 hears "attack" from the commander and "retreat" from n3.
+    let [false_report, false_order] =
+        [traitor(3, &[2]), traitor(1, &[3])].map(|it| run_order(&generals, &[it]));
+    let heard_by = |node, run: &Outcome| -> Vec<_> {
+        run.delivered.iter().filter(|(_, to, _)| *to == node).cloned().collect()
+    };
+    assert_eq!(heard_by(2, &false_report), heard_by(2, &false_order));
+    assert_ne!(heard_by(3, &false_report), heard_by(3, &false_order));
+    // Retreating agrees with n3 after the false order, but disobeys the loyal commander.
+    assert_eq!(false_order.decided[1..], [[None], [None]]);
+    assert_eq!(false_report.decided[1], [None]);
 }
 
 #[test]

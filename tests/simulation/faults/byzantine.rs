@@ -81,15 +81,21 @@ fn both_instances_of_an_equivocator_share_one_address() {
 #[test]
 #[ignore = "slow"]
 fn equivocation_is_harmless_if_only_one_version_is_seen() {
-    // n2 equivocates, but only n3 would receive the conflicting messages, and n3 has crashed. n1
-    // sees a single consistent version, so safety must hold.
-    let faults = "(id: \"down\", at: \"0s\", fault: CrashStop(node: Node(\"n3\"))), (id: \"two\", \
-                  at: \"1s\", fault: Equivocate(nodes: Node(\"n2\"), second: Node(\"n3\")))";
-    for seed in 1..=20 {
-        let (trial, _) = play(&scenario(3, "Retry, Idempotency", faults), seed);
-        assert_eq!(property_state(&trial, "state machine safety"), State::Held, "seed {seed}");
-        assert_eq!(property_state(&trial, "election safety"), State::Held, "seed {seed}");
-    }
+    // Only n3 receives n2's second version, so crashing n3 leaves a single version.
+    let equivocation =
+        r#"(id: "two", at: "0s", fault: Equivocate(nodes: Node("n2"), second: Node("n3")))"#;
+    let crash = r#"(id: "down", at: "0s", fault: CrashStop(node: Node("n3")))"#;
+    let unsafe_runs = |faults: &str| {
+        let scenario = scenario(3, "Retry, Idempotency", faults);
+        let is_unsafe = |trial: &Trial| {
+            let properties = ["state machine safety", "election safety"];
+            properties.iter().any(|it| property_state(trial, it) != State::Held)
+        };
+        (1..=20).map(|seed| play(&scenario, seed).0).filter(is_unsafe).count()
+    };
+    assert_eq!(unsafe_runs(&format!("{crash}, {equivocation}")), 0);
+    let seen_by_n3 = unsafe_runs(equivocation);
+    assert!(seen_by_n3 > 10, "only {seen_by_n3} of 20 runs are unsafe while n3 is up");
 }
 
 #[test]
