@@ -47,17 +47,47 @@ pub(crate) fn setting_title(switch: &str) -> String {
     title.replace('_', " ")
 }
 
-/// Returns the display name of an on/off protocol setting that does not control a fault-tolerance
-/// mechanism, such as `cooperative termination` for `cooperative`.
+/// The switches that control no fault-tolerance mechanism, each with its display name and effect.
+const OPTIONS: [(&str, &str, &str); 6] = [
+    (
+        "acks",
+        "decision acks",
+        "Participants acknowledge the decision, so that the coordinator can discard its record.",
+    ),
+    (
+        "cooperative",
+        "cooperative termination",
+        "A participant in doubt also asks its peers. That does not help if all are in doubt.",
+    ),
+    (
+        "heuristic",
+        "heuristic decisions",
+        "A participant in doubt gives up waiting, and commits alone. That can violate atomicity.",
+    ),
+    (
+        "lease_reads",
+        "lease reads",
+        "The primary serves reads alone while it has its lease, without asking a majority.",
+    ),
+    (
+        "round_robin",
+        "round-robin probing",
+        "A member probes its peers in turn, instead of choosing one at random.",
+    ),
+    (
+        "rumours",
+        "rumour mongering",
+        "A node spreads a new update to random peers, and stops after a while.",
+    ),
+];
+
 fn option_title(switch: &str) -> &str {
-    match switch {
-        "acks" => "decision acks",
-        "cooperative" => "cooperative termination",
-        "heuristic" => "heuristic decisions",
-        "round_robin" => "round-robin probing",
-        "rumours" => "rumour mongering",
-        switch => switch,
-    }
+    OPTIONS.iter().find(|(id, ..)| *id == switch).map_or(switch, |(_, title, _)| title)
+}
+
+/// Says what a switch does that is neither a mechanism nor a rule.
+pub(crate) fn option_effect(switch: &str) -> Option<&'static str> {
+    OPTIONS.iter().find(|(id, ..)| *id == switch).map(|(.., effect)| *effect)
 }
 
 /// Resolves the display name of an on/off setting to its identifier: `fsync_before_acknowledging`

@@ -89,6 +89,11 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let exercises = exercises(args)?;
     let class = homework_import::read(&args.files, &args.columns)?;
     let rows = grade_all(&class.entries, &exercises);
+    if args.talk.is_none() {
+        print_error(
+            &"note: without --talk, a run passes if it violates any guarantee, even by one slow request",
+        );
+    }
     for note in class.notes.iter().chain(&exercises_note(&exercises, &rows)) {
         print_error(&format_args!("note: {}", strip_control_chars(note)));
     }
@@ -188,7 +193,8 @@ fn grade<'a>(entry: &'a Submission, replay: &Replay, exercises: &[Exercise]) -> 
         };
         row.sentences.extend(name.map(|name| format!("Against `{name}`:")));
         row.sentences.push(reason.clone());
-        row.marked = Some(marked);
+        // The first exercise is the current one. A former one may not even replay the run.
+        row.marked.get_or_insert(marked);
     }
     row
 }

@@ -174,9 +174,9 @@ impl ProtocolDescription {
             "\nMessages, with their names and fields in traces and scripts\n{messages}"
         );
         text += &self.script_names();
-        let lies: Vec<_> = LIE_KINDS.into_iter().zip(entry.lies).collect();
+        let lies: Vec<_> = ["Opposite", "Value", "Denial"].into_iter().zip(entry.lies).collect();
         let _ =
-            write!(text, "\nByzantine behaviours, for `Lie(says: …)`\n{}", definitions(2, &lies));
+            write!(text, "\nByzantine behaviours, for `Lie(kind: …)`\n{}", definitions(2, &lies));
         if !self.matrix_cells.is_empty() {
             let rows: Vec<_> =
                 self.matrix_cells.iter().map(|(_, _, name, title)| (name, title)).collect();
@@ -230,8 +230,7 @@ impl ProtocolDescription {
     }
 }
 
-/// The names of the kinds of lie that a Byzantine node can tell (`LieKind`), in the same order as
-/// their descriptions in `Entry::lies`.
+/// The released JSON names of each `LieKind`, in the order of `Entry::lies`.
 const LIE_KINDS: [&str; 3] = ["Contrary", "Value", "Denial"];
 
 /// Lists the properties that a scenario of this protocol can use in `expect`.

@@ -66,6 +66,12 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         }))?;
     } else {
         print(as_text(&described.scenario.title, &swept))?;
+        if !described.scenario.slo.is_empty() {
+            print(paragraph(
+                "A sweep does not judge the file's SLO, and counts no partial or stale response as a \
+                 success. To test a value against the SLO, use `faultlab run` with --set.",
+            ))?;
+        }
     }
     Ok(ExitCode::SUCCESS)
 }

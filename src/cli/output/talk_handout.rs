@@ -157,8 +157,8 @@ impl Handout<'_> {
     fn homework(&self, level: &str) -> Vec<String> {
         let Some(homework) = &self.talk.homework else { return Vec::new() };
         let task = format!(
-            "{} Start with `faultlab lab --talk {}` and inject at most {}. Then press `s` and submit \
-             the replay token.",
+            "{} Start with `faultlab lab --talk {}` and inject at most {}. Switching a mechanism \
+             counts as a fault. Then press `s` and submit the replay token.",
             escape(&homework.task),
             self.name,
             count(homework.faults.into(), "fault")

@@ -12,7 +12,7 @@ use crate::experiments::tolerance::measurement::measure;
 use crate::experiments::tolerance::{Cell, Strength, Verdict, classes, protocols, row, stored};
 use crate::faults::Class;
 
-/// The comments in the README between which the table is kept.
+/// The comments in `docs/tolerance.md` between which the table is kept.
 const MARKERS: [&str; 2] = ["<!-- tolerance table -->\n", "<!-- end of tolerance table -->"];
 
 /// Returns the stored cells as JSON, for one protocol or for all.

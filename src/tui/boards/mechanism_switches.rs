@@ -53,7 +53,11 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
                 prose.add_paragraph(0, StyleRole::Contained, rule);
                 prose.add_paragraph(1, StyleRole::Error, &format!("Without it, {without}."));
             }
-            None => prose.add_paragraph(0, StyleRole::Muted, "This is a setting of the protocol."),
+            None => {
+                let effect = mechanisms::option_effect(switches[selected].0);
+                let text = effect.unwrap_or("This is a setting of the protocol.");
+                prose.add_paragraph(0, StyleRole::Text, text);
+            }
         },
         None => {
             prose.add_paragraph(
@@ -64,4 +68,26 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
         }
     }
     prose.draw(split_top(inner, room as u16 + 1).1, buf);
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::lab::scenario::builtin;
+    use crate::lab::{Scenario, Session};
+    use crate::mechanisms::{of_switch, option_effect, rules};
+    use crate::tui::lab::Lab;
+
+    #[test]
+    fn every_switch_of_a_builtin_cluster_is_described() {
+        let mut switches = Vec::new();
+        for entry in builtin::clusters() {
+            let session = Session::new(Scenario::plain("t", (entry.make)(), 4), 1);
+            switches.extend(Lab::new(session, String::new()).scene.switches.iter().map(|it| it.0));
+        }
+        assert!(switches.contains(&"cooperative"));
+        switches.retain(|it| {
+            of_switch(it).is_none() && rules::describe(it).is_none() && option_effect(it).is_none()
+        });
+        assert_eq!(switches, [""; 0]);
+    }
 }

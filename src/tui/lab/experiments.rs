@@ -58,7 +58,7 @@ impl Lab {
         match self.untried_experiment(&Assessment::with_scene(&self.session, &self.scene)) {
             None => Err("This run has had both experiments. Restart it, or change the protocol."),
             Some(_) if self.has_fault() => {
-                Err("Heal the faults first, or they would spoil the experiment.")
+                Err("Another fault would spoil the experiment. Wait for it to end, or heal it.")
             }
             Some(next) => Ok(next),
         }

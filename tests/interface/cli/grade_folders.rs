@@ -97,10 +97,17 @@ fn silence_is_marked_against_the_exercise_of_either_release() {
     for (row, said) in rows(&both).iter().zip(said) {
         assert!(said.iter().all(|it| row[4].contains(it)), "{row:?}");
     }
-    assert!(both.err.contains("--exercise"), "{both:?}");
+    assert!(both.err.contains("--exercise") && !both.err.contains("--talk"), "{both:?}");
+
     assert_eq!(marks(&grade(&["--exercise", "stale-read"])), ["Old=no", "New=yes", "Mix=no"]);
     assert_eq!(marks(&grade(&["--exercise", "gray-failure"])), ["Old=yes", "New=no", "Mix=no"]);
     assert_eq!(grade(&["--exercise", "other"]).code, Some(2));
+
+    // Only the current exercise accepts this scenario.
+    let crash = play("round-robin-clients", 1, &[keys('1', '1')], 2_000).to_token();
+    scratch.write("list", format!("Bob {crash}\n"));
+    assert!(rows(&grade(&[]))[0][3].contains("crash"));
+    assert!(scratch.run(&["grade", "list"]).err.contains("without --talk"));
 }
 
 #[test]

@@ -71,7 +71,8 @@ impl Notes {
                 }
                 parts.push(rows);
             }
-            parts.push(labelled("SHOWN", &join_with_colon(&step.shows, &step.says)));
+            let label = if self.position().phase == Phase::Begins { "THEN" } else { "SHOWN" };
+            parts.push(labelled(label, &join_with_colon(&step.shows, &step.says)));
         }
         parts.push(labelled("NEXT", &self.describe_next()));
         parts.retain(|rows| !rows.is_empty());
