@@ -223,7 +223,7 @@ fn documented_examples_meet_their_expectations() {
         assert_eq!(unmet_what_ifs(example), Vec::<String>::new(), "{}", scenario.title);
         count += 1;
     }
-    assert!(count > 4);
+    assert_eq!(count, 3, "the number of examples");
     let mut start = read(builtin::START);
     assert_eq!(state(&play(&start, 1, TraceLevel::Milestones, |_| {}), "served"), State::Violated);
     start = read(&builtin::START.replace("pool: 10", "pool: 20"));

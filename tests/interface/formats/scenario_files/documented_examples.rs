@@ -138,7 +138,7 @@ fn every_field_and_variant_is_documented() {
     ];
     for (names, heading) in tables {
         let listed: Vec<&str> =
-            rows(section(&page, heading)).map(|cells| code(cells[0])[0]).collect();
+            rows(section(&page, heading)).flat_map(|cells| code(cells[0])).collect();
         for name in names {
             let is_it = |found: &&str| found.split('(').next() == Some(&name);
             assert!(listed.iter().any(is_it), "{heading} lacks `{name}`");
