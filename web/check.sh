@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Lints the web version, builds it unoptimised and tests it. Offers to install what a fresh Debian
-# needs for that. With --build-only, leaves the test to `web/test.sh target/quick`.
+# needs for that.
 set -euo pipefail
 cd "$(dirname "$0")"
 source ../scripts/tools.sh
@@ -17,4 +17,4 @@ fi
 need_target wasm32-unknown-unknown
 cargo clippy --locked --target wasm32-unknown-unknown -- -D warnings
 PROFILE=quick ./build.sh target/quick
-[ "${1:-}" = --build-only ] || ./test.sh target/quick
+./test.sh target/quick

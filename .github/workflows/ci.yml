@@ -33,7 +33,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages: [lint cross, slow web, stored api]
+        stages: [lint cross, slow, web, stored api]
     steps:
       - uses: actions/checkout@v7
         with:

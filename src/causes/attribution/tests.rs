@@ -12,6 +12,11 @@ use crate::share::share;
 use crate::sim::Address;
 use crate::sim::rng::mix;
 
+/// Scales a count that a whole sweep must reach to the share that runs.
+fn share_of(count: usize) -> usize {
+    share(0..count).count()
+}
+
 fn open(name: &str, seed: u64) -> Session {
     let text = builtin::find(name).expect("built in");
     Session::new(read_scenario(name, text).expect("valid"), seed)
@@ -132,7 +137,7 @@ fn a_fault_that_changes_nothing_is_never_blamed() {
         }
     }
     println!("{identical} faults changed nothing");
-    assert!(wrong.is_empty() && identical >= 5, "of {identical}: {wrong:#?}");
+    assert!(wrong.is_empty() && identical >= share_of(20), "of {identical}: {wrong:#?}");
 }
 
 #[test]
@@ -191,7 +196,7 @@ fn the_run_without_a_fault_has_the_harm_that_its_mark_says() {
     println!("{marks:?}");
     assert!(wrong.is_empty(), "{wrong:#?}");
     assert!(marks.get("partial count").unwrap_or(&0) * 10 <= marks["cause"], "{marks:?}");
-    assert!(marks["cause"] >= 20 && marks["not a cause"] >= 10, "{marks:?}");
+    assert!(marks["cause"] >= share_of(80) && marks["not a cause"] >= share_of(40), "{marks:?}");
 }
 
 /// An explanation leaves out the faults that came after its failure began. One that merely contributes
@@ -220,7 +225,7 @@ fn no_explanation_needs_a_fault_that_is_marked_as_no_cause() {
             }
         }
     }
-    assert!(wrong.is_empty() && compared >= 20, "of {compared}: {wrong:#?}");
+    assert!(wrong.is_empty() && compared >= share_of(80), "of {compared}: {wrong:#?}");
 }
 
 #[test]
@@ -336,7 +341,7 @@ fn a_later_fault_never_changes_who_is_blamed_for_a_beginning() {
             }
         }
     }
-    assert!(wrong.is_empty() && compared >= 8, "{compared} compared: {wrong:#?}");
+    assert!(wrong.is_empty() && compared >= share_of(32), "{compared} compared: {wrong:#?}");
 }
 
 #[test]

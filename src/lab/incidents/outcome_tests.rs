@@ -74,11 +74,11 @@ fn the_assumed_pause_of_dynamodb_is_no_worse_than_its_documented_outage() {
     assert!(at(&baseline, "out", "13:00") < 58.0);
 }
 
+/// `faultlab check` compares those results with the runs.
 #[test]
 #[ignore = "slow"]
-fn every_what_if_has_the_result_that_it_states() {
+fn every_what_if_states_its_result() {
     for incident in super::names().filter_map(find) {
         assert!(incident.what_ifs.iter().all(|what_if| what_if.result.is_some()));
-        assert_eq!(incident.actual_run().source_mismatches().first().map(|it| &it.message), None);
     }
 }

@@ -16,6 +16,7 @@ use crate::oncall::observe::ledger::Stall;
 use crate::oncall::response::Flaw;
 use crate::oncall::risk::{self, Risk};
 use crate::oncall::{Node, System};
+use crate::share::share;
 
 fn case(it: u32) -> Case {
     Dealer::deal(number(it))
@@ -97,7 +98,7 @@ fn a_silent_replica_is_not_erased_while_the_quorum_is_lost() {
 #[test]
 #[ignore = "slow"]
 fn escalating_never_adds_a_flaw() {
-    for case in (8101..8113).map(case) {
+    for case in share(8101..8113).map(case) {
         let node = case.answers[0].suspect;
         let [without, first, last] =
             [&[Restart(node)][..], &[Escalate, Restart(node)], &[Restart(node), Escalate]]

@@ -401,12 +401,15 @@ fn mechanisms_are_listed_with_limitations_and_costs() {
 
 #[test]
 #[ignore = "slow"]
-fn check_passes_for_all_builtin_scenarios() {
-    let message = ends(&["check"], 0);
-    assert!(
-        message.lines().count() >= 10 && message.lines().all(|line| line.ends_with(": ok")),
-        "{message}"
-    );
+fn every_builtin_lesson_scenario_and_incident_passes_the_check_without_a_warning() {
+    let output = faultlab(&["check"]);
+    let [results, warnings] =
+        [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+    assert_eq!((output.status.code(), &*warnings), (Some(0), ""), "{results}");
+    let lessons = faultlab::lessons::LESSONS.iter().map(|it| it.0);
+    for name in lessons.chain(["leader-crash", "paxos-adopts", "facebook-2021"]) {
+        assert!(results.lines().any(|it| it == format!("{name}: ok")), "{name} in {results}");
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@
 use std::path::Path;
 use std::process::Command;
 
+use crate::share::share;
 use faultlab::faults::{FAULTS, FaultSpec, Target};
 use faultlab::lab::scenario::builtin;
 use faultlab::lab::{Replay, RunCommand, Session, read_scenario};
@@ -290,7 +291,7 @@ fn no_single_fault_and_no_two_digits_solve_a_builtin_homework() {
         TALKS.iter().filter_map(|it| talks::find(it.0)?.unwrap().homework).collect();
     assert_eq!(exercises.len(), 2);
     let mut solved = Vec::new();
-    for pressed in variants.chain(pairs) {
+    for pressed in share(variants.chain(pairs)) {
         let commands: Vec<_> =
             pressed.iter().map(|(digit, letter)| keys(*digit, *letter)).collect();
         let passed = exercises.iter().filter(|it| {

@@ -91,8 +91,7 @@ fn check_fails_if_the_run_misses_what_is_documented() {
 
 #[test]
 #[ignore = "slow"]
-fn facebook_meets_its_sources_and_each_figure_has_one_value() {
-    ends(&["check", "facebook-2021"], 0);
+fn each_figure_of_facebook_has_one_value() {
     let report = unwrapped(&ends(&["run", "facebook-2021"], 0));
     assert!(report.contains("Seed 2, chosen") && report.contains("Meta; time: Kentik"), "{report}");
     assert!(report.contains("DNS outage 5 h 30 min") && report.contains("resolver load 30×"));

@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::share::share;
 use crossterm::event::{Event, KeyCode};
 use faultlab::faults::{Change, FaultSpec, Target};
 use faultlab::lab::scenario::builtin;
@@ -48,7 +49,7 @@ fn ticks(state: &mut State, frames: usize) {
 #[test]
 #[ignore = "slow"]
 fn every_talk_can_be_presented_with_one_key() {
-    for name in FORMER_TALKS {
+    for name in share(FORMER_TALKS) {
         let talk = talk(name);
         let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
         assert_eq!(shown.len(), talk.stops().count(), "{name}");

@@ -75,13 +75,7 @@ fn check_mutants(seeds: impl Iterator<Item = u64>) {
 #[test]
 #[ignore = "slow"]
 fn no_changed_value_causes_a_panic() {
-    check_mutants(0..60);
-}
-
-#[test]
-#[ignore = "slow"]
-fn no_changed_value_causes_a_panic_with_many_seeds() {
-    check_mutants(share(60..600));
+    check_mutants(share(0..600));
 }
 
 #[test]

@@ -86,15 +86,6 @@ fn findings_about_a_version_1_lesson_are_only_warnings() {
 
 #[test]
 #[ignore = "slow"]
-fn every_step_of_the_course_fits_the_screen() {
-    for (name, text) in LESSONS {
-        let (errors, warnings) = app::lint_lesson(name, text);
-        assert_eq!(errors.iter().chain(&warnings).map(ToString::to_string).next(), None);
-    }
-}
-
-#[test]
-#[ignore = "slow"]
 fn progress_stored_before_the_lessons_were_rewritten_keeps_its_meaning() {
     let stored = Progress::read(include_str!("../../stored/progress/course.json")).expect("valid");
     for (name, kept) in &stored.lessons {

@@ -78,11 +78,6 @@ fn play_all(seeds: impl Iterator<Item = u64>) {
 #[test]
 #[ignore = "slow"]
 fn stray_keys_lead_to_no_dead_end() {
-    play_all(0..2);
-}
-
-#[test]
-#[ignore = "slow"]
-fn stray_keys_lead_to_no_dead_end_with_many_seeds() {
-    play_all(share(2..14));
+    // Not every seed completes a task, so each share also gets the first two.
+    play_all((0..2).chain(share(2..14)));
 }

@@ -84,9 +84,9 @@ fn stop(node: u16) -> RunCommand {
 
 #[test]
 #[ignore = "slow"]
-fn every_lesson_passes_the_linter() {
+fn the_small_lesson_and_the_template_pass_the_linter() {
     let start = ("start.ron", faultlab::lessons::START);
-    for (name, text) in LESSONS.iter().copied().chain([("small.ron", SMALL), start]) {
+    for (name, text) in [("small.ron", SMALL), start] {
         let reports: Vec<String> = lint(name, text).iter().map(ToString::to_string).collect();
         assert!(reports.is_empty(), "{}", reports.join("\n\n"));
     }

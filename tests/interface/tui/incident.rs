@@ -1,6 +1,7 @@
 //! Tests of the incident screen, driven by keys: the Facebook outage replay, its what-if variants,
 //! its talk and its exam.
 
+use crate::share::share;
 use faultlab::talks;
 use faultlab::tui::app::talk_rehearsal::KeyTiming;
 use faultlab::tui::app::touch_buttons::Button;
@@ -352,7 +353,7 @@ fn a_result_is_hidden_until_its_what_if_has_run_and_an_endless_outage_says_so() 
 #[test]
 #[ignore = "slow"]
 fn a_users_fault_is_shown_and_is_not_told_as_the_documented_cascade() {
-    for tabs in 1..=7 {
+    for tabs in share(1..=7) {
         let mut state = replay();
         press(&mut state, "home .");
         press(&mut state, &format!("{}1", "tab ".repeat(tabs)));

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::share::share;
 use faultlab::lab::Replay;
 use faultlab::talks::{self, Phase, TALKS, TalkPosition, read_talk};
 use faultlab::tui::app::controllers::navigate_talk::stand;
@@ -163,7 +164,7 @@ fn every_textbook_moment_is_presented_with_all_its_captions() {
 #[test]
 #[ignore = "slow"]
 fn every_lesson_is_presented_with_its_pictures() {
-    for (name, _) in &faultlab::lessons::LESSONS[..faultlab::lessons::COURSE] {
+    for (name, _) in share(&faultlab::lessons::LESSONS[..faultlab::lessons::COURSE]) {
         let talk = open(&format!("talk/{name}")).show.unwrap().talk;
         assert_eq!(surprises(&talk, &[]), [""; 0], "{name}");
         assert!(talk.beats.iter().filter(|it| it.asks.is_some()).count() >= 3, "{name}");

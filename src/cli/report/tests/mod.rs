@@ -54,12 +54,6 @@ fn sweep_keys(other: u16) {
 
 #[test]
 #[ignore = "slow"]
-fn no_claim_about_a_few_random_schedules_is_refuted() {
-    sweep_schedules(0..36);
-}
-
-#[test]
-#[ignore = "slow"]
 fn no_claim_about_the_first_thousand_random_schedules_is_refuted() {
     sweep_schedules(share(0..1_000));
 }

@@ -184,7 +184,6 @@ mod tests {
     use crate::lab::scenario::builtin;
     use crate::oracles::CATALOGUE;
     use crate::oracles::Signal;
-    use crate::share::share;
     use std::collections::BTreeSet;
 
     #[test]
@@ -200,7 +199,7 @@ mod tests {
     #[ignore = "slow"]
     fn every_placeholder_is_filled_from_the_findings_of_the_built_in_scenarios() {
         let mut worded = BTreeSet::new();
-        for (name, text) in share(builtin::SCENARIOS.iter().copied()) {
+        for (name, text) in builtin::SCENARIOS {
             let scenario = crate::lab::read_scenario(name, text).expect("valid");
             let end = crate::sim::Instant(scenario.until.0.min(30_000_000));
             let mut session = Session::new(scenario, 1);
