@@ -143,7 +143,7 @@ fn a_fault_that_changes_nothing_is_never_blamed() {
 #[test]
 #[ignore = "slow"]
 fn the_run_without_a_fault_has_the_harm_that_its_mark_says() {
-    let (mut marks, mut wrong) = (BTreeMap::<&str, u32>::new(), Vec::new());
+    let (mut marks, mut wrong) = (BTreeMap::<&str, usize>::new(), Vec::new());
     for seed in share(0..224) {
         let session = random_run(seed);
         for (fault, blame) in Attribution::complete(&session).blames() {
