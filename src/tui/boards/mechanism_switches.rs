@@ -48,17 +48,17 @@ pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut
             prose.add_paragraph(2, StyleRole::Text, &format!("Cost: {}", known.costs));
             prose.add_paragraph(3, StyleRole::Muted, known.source);
         }
-        Some(None) => match mechanisms::rules::describe(switches[selected].0) {
-            Some([rule, without]) => {
+        Some(None) => {
+            let switch = switches[selected].0;
+            if let Some([rule, without]) = mechanisms::rules::describe(switch) {
                 prose.add_paragraph(0, StyleRole::Contained, rule);
                 prose.add_paragraph(1, StyleRole::Error, &format!("Without it, {without}."));
-            }
-            None => {
-                let effect = mechanisms::option_effect(switches[selected].0);
-                let text = effect.unwrap_or("This is a setting of the protocol.");
+            } else {
+                let text = mechanisms::option_effect(switch)
+                    .unwrap_or("This is a setting of the protocol.");
                 prose.add_paragraph(0, StyleRole::Text, text);
             }
-        },
+        }
         None => {
             prose.add_paragraph(
                 0,
