@@ -48,7 +48,7 @@ pub(crate) fn setting_title(switch: &str) -> String {
 }
 
 /// The switches that control no fault-tolerance mechanism, each with its display name and effect.
-const OPTIONS: [(&str, &str, &str); 6] = [
+const OPTIONS: [(&str, &str, &str); 8] = [
     (
         "acks",
         "decision acks",
@@ -58,6 +58,16 @@ const OPTIONS: [(&str, &str, &str); 6] = [
         "cooperative",
         "cooperative termination",
         "A participant in doubt also asks its peers. That does not help if all are in doubt.",
+    ),
+    (
+        "counter",
+        "counter",
+        "A node stops spreading a rumour after k useless sends, and not with probability 1/k.",
+    ),
+    (
+        "feedback",
+        "feedback",
+        "Recipients say whether they knew a rumour. Otherwise every send counts as useless.",
     ),
     (
         "heuristic",
