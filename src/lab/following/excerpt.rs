@@ -86,6 +86,7 @@ impl Forecast {
             who: it.from,
             turn: Turn::Equivocates,
             cause: None,
+            told_by: None,
         });
         let events = [
             self.settled(topic, thread, now),

@@ -10,7 +10,7 @@ use crate::oracles::Signal;
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, Instant, MessageSummary, Op, Outcome, ProtocolEvent,
-    Record, Role, Span,
+    Reaction, Record, Role, Span,
 };
 
 /// The number of past records that are read, so that a topic under way is known from its start.
@@ -67,6 +67,8 @@ pub(super) struct Effect {
     pub turn: Turn,
     /// The sending of the message that caused it.
     pub cause: Option<EventId>,
+    /// The node that sent it a transaction's outcome, unless it decided by itself.
+    pub told_by: Option<Address>,
 }
 
 /// The events of one topic, each kind in the order of time.
@@ -246,10 +248,18 @@ impl Forecast {
             Turn::Leads(..) => Topic::Election,
             _ => topics::of(&self.session, id),
         };
-        let effect = Effect { at, who, turn, cause: self.read_trigger(id, topic) };
+        let cause = self.read_trigger(id, topic);
+        let effect = Effect { at, who, turn, cause, told_by: self.outcome_sender(id) };
         let effects = &mut self.threads.entry(topic).or_default().effects;
         effects.insert(effects.partition_point(|it| it.at <= at), effect);
         Some(())
+    }
+
+    /// Returns the sender, if a node was applying a transaction's outcome in a record.
+    fn outcome_sender(&self, id: EventId) -> Option<Address> {
+        let trigger = topics::trigger(&self.session, id)?;
+        let EventKind::Delivered { from, .. } = trigger.what else { return None };
+        matches!(self.session.reaction(trigger.id)?, Reaction::Applies { .. }).then_some(from)
     }
 
     /// Returns the message that caused a record. If a timeout did, adds that to the topic.

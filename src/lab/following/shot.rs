@@ -59,6 +59,8 @@ pub(crate) struct Report {
     pub at: Instant,
     pub turn: Turn,
     pub who: Vec<Address>,
+    /// The node from which they all learned a transaction's outcome, directly or through each other.
+    pub told_by: Option<Address>,
 }
 
 impl Step {
@@ -198,7 +200,8 @@ fn steps(forecast: &Forecast, excerpt: &Thread) -> Vec<Step> {
 }
 
 fn reports(topic: Topic, excerpt: &Thread) -> Vec<Report> {
-    let single = |it: &Effect| Report { at: it.at, turn: it.turn, who: vec![it.who] };
+    let single =
+        |it: &Effect| Report { at: it.at, turn: it.turn, who: vec![it.who], told_by: None };
     let mut reports: Vec<Report> = Vec::new();
     if let Topic::Member(_) = topic {
         for effect in &excerpt.effects {
@@ -209,13 +212,17 @@ fn reports(topic: Topic, excerpt: &Thread) -> Vec<Report> {
         return reports;
     }
     if let Some(it) = excerpt.timeouts.first() {
-        reports.push(Report { at: it.expires, turn: Turn::TimesOut(it.timer), who: vec![it.node] });
+        let turn = Turn::TimesOut(it.timer);
+        reports.push(Report { at: it.expires, turn, who: vec![it.node], told_by: None });
     }
     reports.extend(excerpt.effects.iter().filter(|it| it.turn == Turn::Equivocates).map(single));
     if let Some(last) = excerpt.effects.last().filter(|it| it.turn != Turn::Equivocates) {
         let alike = excerpt.effects.iter().filter(|it| it.turn == last.turn);
-        let who: BTreeSet<Address> = alike.map(|it| it.who).collect();
-        reports.push(Report { who: who.into_iter().collect(), ..single(last) });
+        let who: BTreeSet<Address> = alike.clone().map(|it| it.who).collect();
+        let senders = alike.map(|it| it.told_by);
+        let mut sources = senders.filter(|it| it.is_none_or(|sender| !who.contains(&sender)));
+        let told_by = sources.next().flatten().filter(|first| sources.all(|it| it == Some(*first)));
+        reports.push(Report { who: who.into_iter().collect(), told_by, ..single(last) });
     }
     reports.order_by_key(|it| it.at);
     reports

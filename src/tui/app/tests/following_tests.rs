@@ -7,10 +7,10 @@ use ratatui::layout::Rect;
 use super::stage::Screen;
 use super::{Run, SCENARIOS, Tally, default_variants};
 use crate::lab::Session;
-use crate::lab::following::Topic;
+use crate::lab::following::{Topic, Turn};
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, travelling};
 use crate::share::share;
-use crate::sim::{Address, EventKind, Instant, Record, Span};
+use crate::sim::{Address, EventId, EventKind, Instant, Record, Span};
 use crate::tui::overview::headline::{Headline, topic};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::screen_context::with_run_view;
@@ -359,5 +359,54 @@ fn a_lagging_validator_says_so_and_is_no_second_proposer() {
         assert!(screen.text_in(screen.card(node)).contains("behind"), "{}", screen.text());
         let cards = (1..=4).map(|it| screen.text_in(screen.card(Address::Node(it))));
         assert_eq!(cards.filter(|it| it.contains("proposer")).count(), 1, "{}", screen.text());
+    }
+}
+
+/// Plays for some seconds, and checks against the trace each node that the headline names as the
+/// sender of an outcome. Returns those nodes.
+fn outcome_senders(run: &mut Run<'_>, seconds: usize) -> BTreeSet<Address> {
+    let mut senders = BTreeSet::new();
+    for _ in 0..seconds * SECOND {
+        run.play_frame();
+        senders.extend(run.summary(|it| {
+            let (report, session) = (it.focus?.report()?, it.moment.session);
+            let (Turn::Concludes { commits }, Topic::Request(client, serial)) =
+                (report.turn, it.shot()?.topic())
+            else {
+                return None;
+            };
+            let (sender, text) = (report.told_by?, topic::told(it)?);
+            let mut informed = BTreeSet::from([sender]);
+            for record in (0..session.next_record().0).filter_map(|id| session.record(EventId(id)))
+            {
+                if let EventKind::Delivered { from, detail } = record.what
+                    && informed.contains(&from)
+                    && detail.kind.name == if commits { "Commit" } else { "Abort" }
+                    && detail.values[..2] == [client.index() as u64 + 1, serial.into()]
+                {
+                    informed.extend(record.who);
+                }
+            }
+            assert!(report.who.iter().all(|it| informed.contains(it)), "{}: {text}", run.name);
+            assert!(text.contains(&sender.to_string()), "{}: {text}", run.name);
+            Some(sender)
+        }));
+    }
+    senders
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_headline_names_the_restarted_coordinator_as_what_ends_the_doubt() {
+    let mut tally = Tally::default();
+    for seed in 1..=6 {
+        let mut run = Run::open("two-phase-commit-steady", seed, &mut tally);
+        for _experiment in 0..2 {
+            run.press("n");
+            outcome_senders(&mut run, 25);
+        }
+        run.press("0");
+        let senders = outcome_senders(&mut run, 15);
+        assert!(senders.contains(&Address::Node(1)), "{}: {senders:?}", run.name);
     }
 }

@@ -63,7 +63,7 @@ pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
     }
     let (shot, run) = (summary.shot()?, summary.moment);
     let (topic, name) = (shot.topic(), name(run.session, shot.topic(), shot.op));
-    let Some(Report { turn, who, .. }) = summary.focus?.report() else {
+    let Some(Report { turn, who, told_by, .. }) = summary.focus?.report() else {
         return Some(match shot.timeouts.first().filter(|_| topic == Topic::Election) {
             Some(it) => format!("The {} is running out at {}.", timer_title(it.timer), it.node),
             None => format!("Following {name}."),
@@ -84,8 +84,13 @@ pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
             (role, epoch) => format!("{nodes} became {role} for {epoch}"),
         },
         Turn::Decides => format!("{name}: {nodes} decided"),
-        Turn::Concludes { commits: true } => format!("{nodes} committed {name}"),
-        Turn::Concludes { commits: false } => format!("{nodes} aborted {name}"),
+        // Without the sender, a timeout just before would seem to have decided the outcome.
+        Turn::Concludes { commits } => match (told_by, commits) {
+            (Some(sender), true) => format!("{name}: the Commit from {sender} reached {nodes}"),
+            (Some(sender), false) => format!("{name}: the Abort from {sender} reached {nodes}"),
+            (None, true) => format!("{nodes} committed {name}"),
+            (None, false) => format!("{nodes} aborted {name}"),
+        },
         Turn::Returns(Outcome::Read(Some(value))) => {
             format!("{name} returned {}", run.session.names().value(*value))
         }
