@@ -86,6 +86,12 @@ pub(crate) fn variant(domain: Domain) -> &'static Variant {
     }
 }
 
+/// Returns whether `of` selects the leader's failure domain, although it says something else.
+/// Stored replays depend on that, so such a target is neither resolved nor refused.
+pub(crate) const fn falls_back_to_leader(of: &Target) -> bool {
+    matches!(of, Target::All | Target::Chosen(_))
+}
+
 /// Returns a one-line description of the fault.
 pub(crate) fn label(
     domain: Domain,
@@ -95,6 +101,7 @@ pub(crate) fn label(
     let what = domain.word();
     let target = match (name, of) {
         (Some(name), _) => format!("{what} {name}"),
+        (None, Some(of)) if falls_back_to_leader(of) => format!("the {what} of {}", Target::Leader),
         (None, Some(of)) => format!("the {what} of {of}"),
         (None, None) => format!("no {what}"),
     };

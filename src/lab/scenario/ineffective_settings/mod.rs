@@ -4,6 +4,8 @@ mod fault_refusal;
 mod service_graph;
 
 use super::{Mechanism, Scenario, default_mechanisms};
+use crate::faults::FaultSpec;
+use crate::faults::classes::correlated::falls_back_to_leader;
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::parse::source_map::locate;
@@ -68,7 +70,24 @@ pub(crate) fn warnings(scenario: &Scenario, text: &str) -> Vec<Problem> {
         .chain(unused)
         .chain(omitted_idempotency(scenario, text))
         .chain(of_services)
+        .chain(ignored_targets(scenario))
         .collect()
+}
+
+fn ignored_targets(scenario: &Scenario) -> impl Iterator<Item = Problem> {
+    scenario.faults.iter().enumerate().filter_map(|(index, planned)| {
+        let FaultSpec::Correlated { domain, of: Some(of), .. } = planned.fault.inner() else {
+            return None;
+        };
+        falls_back_to_leader(of).then(|| {
+            let (id, domain) = (&planned.id, domain.word());
+            let message = format!(
+                "the fault `{id}` targets the leader's {domain}, because `of` cannot select {of}"
+            );
+            let expected = "`Leader`, or nodes by name";
+            Problem::at(&[Field("faults"), Item(index), Field("fault")], message, expected)
+        })
+    })
 }
 
 /// If an enabled mechanism has no effect in this scenario, returns the reason and what to write
@@ -143,6 +162,7 @@ fn omitted_idempotency(scenario: &Scenario, text: &str) -> Option<Problem> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::lab::parse::read_ron;
     use crate::lab::read_scenario;
     use crate::lab::scenario::builtin;
 
@@ -207,6 +227,37 @@ mod tests {
             assert!(found.iter().any(|it| it.contains(reason)), "{need}{rest}: {found:?}");
         }
         assert_eq!(warned(&graph("deadline: \"1s\""), &clock_step), [""; 0]);
+    }
+
+    #[test]
+    fn a_setting_of_a_service_is_reported_on_a_traffic_source() {
+        for (field, value) in [
+            ("kinds", r#"{"report": (per_request: {"db": 5})}"#),
+            ("slow_start", r#""5s""#),
+            ("command", r#"(at: "1s", stops: "db")"#),
+            ("guards", r#"["db"]"#),
+            ("repairs", r#"(watches: "db")"#),
+        ] {
+            let source = r#"rate: "1/s", mix: {"report": 0.5}, depends_on: ["db"]"#;
+            let graph =
+                format!(r#"Mesh({{"users": ({source}, {field}: {value}), "db": (replicas: 4)}})"#);
+            let found = warned(&graph, "");
+            assert!(found.len() == 1 && found[0].contains(field), "{field}: {found:?}");
+        }
+    }
+
+    #[test]
+    fn a_failure_domain_that_falls_back_to_the_leaders_is_reported_and_labelled_so() {
+        let fault = |of| format!("Correlated(domain: Zone, of: {of}, effect: PowerLoss)");
+        let label = |of| crate::faults::label(&read_ron("t", &fault(of)).expect("it is valid"));
+        let count = |of| {
+            warned("Raft()", &format!("faults: [(id: \"f\", at: \"1s\", fault: {})]", fault(of)))
+                .len()
+        };
+        for of in ["Followers(1)", "LeaderAnd(1)", "Voters(2)", "All"] {
+            assert_eq!((count(of), label(of)), (1, label("Leader")), "{of}");
+        }
+        assert_eq!(["Leader", "NextLeader", "Node(\"n2\")"].map(count), [0; 3]);
     }
 
     #[test]

@@ -186,6 +186,11 @@ fn source_warnings(part: &ResolvedService) -> impl Iterator<Item = (&'static str
         ("service_time", spec.takes != Span::ZERO),
         ("cache", spec.keeps.is_some()),
         ("health_check", spec.check != default.check),
+        ("kinds", !spec.kinds.is_empty()),
+        ("slow_start", spec.ramp != default.ramp),
+        ("command", spec.command.is_some()),
+        ("guards", !spec.guards.is_empty()),
+        ("repairs", spec.repairs.is_some()),
     ];
     let advice = ("an entry with a `rate` only sends requests", "this setting on a service");
     let is_source = part.is_outside();
