@@ -12,13 +12,16 @@ use crate::cli::output::text_layout::{
 use crate::cli::output::tolerance_table;
 use crate::cli::{Result, print, print_json_line};
 use crate::experiments::matrix::cells;
-use crate::lab::parse::name_lookup;
+use crate::lab::parse::{name_lookup, source_map};
 use crate::lab::scenario::Expectation;
+use crate::lab::scenario::build_simulation::delivery_properties;
 use crate::lab::text::message_label;
 use crate::lab::tour::Tour;
 use crate::oracles;
 use crate::oracles::display_names::Category;
 use crate::oracles::{Kind, OF_LOAD, OF_MONITORS, Severity, display_names};
+use crate::protocols::mesh::config_value_types::Named;
+use crate::protocols::mesh::{NeedSpec, PartSpec, renamed_fields};
 use crate::protocols::{Entry, PROTOCOLS, ProtocolSpec};
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{MessageClass, MessageKind, MessageSummary};
@@ -121,7 +124,8 @@ impl ProtocolDescription {
         });
         let judged = checked_properties(entry).map(|kind| {
             let (property, says) = (kind.property, kind.says);
-            let (broken, needs) = (Expectation::broken(kind.grade), oracles::needs(property));
+            let (broken, needs) =
+                (Expectation::broken(kind.grade), required_field(entry, property));
             json!({ "property": property, "broken": broken, "needs": needs, "says": says })
         });
         let lies = LIE_KINDS.iter().zip(entry.lies);
@@ -183,7 +187,13 @@ impl ProtocolDescription {
             let command = format!("faultlab matrix --protocol {}", entry.name);
             let _ = write!(text, "\nScenarios (`{command}` runs them)\n{}", definitions(2, &rows));
         }
-        let _ = write!(text, "\nDefault settings\n{}", wrap_long_lines(&self.settings(), 4));
+        let (heading, defaults) = match self.settings {
+            ProtocolSpec::Mesh(_) => {
+                ("Default settings of a service that calls `db`", service_defaults())
+            }
+            _ => ("Default settings", self.settings()),
+        };
+        let _ = write!(text, "\n{heading}\n{}", wrap_long_lines(&defaults, 4));
         let further = self.settings.further();
         if !further.is_empty() {
             let _ =
@@ -208,7 +218,7 @@ impl ProtocolDescription {
                 .map(|kind| (kind, display_names::for_property(kind.property)));
             let rows =
                 kinds.filter(|(_, names)| names.category() == category).map(|(kind, names)| {
-                    let needs = oracles::needs(kind.property)
+                    let needs = required_field(self.entry, kind.property)
                         .filter(|_| !self.entry.judged.contains(&kind.property))
                         .map(|field| format!(" Needs `{field}`."));
                     let (name, says) = match (category, kind.grade) {
@@ -235,9 +245,35 @@ const LIE_KINDS: [&str; 3] = ["Contrary", "Value", "Denial"];
 
 /// Lists the properties that a scenario of this protocol can use in `expect`.
 fn checked_properties(entry: &Entry) -> impl Iterator<Item = &'static Kind> {
-    let properties = entry.judged.iter().chain(OF_LOAD).chain(&OF_MONITORS);
+    let settings = (entry.make)();
+    let can_have_queue = matches!(settings, ProtocolSpec::Mesh(_));
+    let properties = entry.judged.iter().chain(OF_LOAD).chain(&OF_MONITORS).copied();
+    let properties = properties.chain(delivery_properties(&settings, can_have_queue));
     let mut seen = BTreeSet::new();
-    properties.filter_map(|id| oracles::find(id)).filter(move |kind| seen.insert(kind.property))
+    properties.filter_map(oracles::find).filter(move |kind| seen.insert(kind.property))
+}
+
+/// Returns the field that a scenario of this protocol must have for a property to be checked.
+fn required_field(entry: &Entry, property: &str) -> Option<&'static str> {
+    let is_checked =
+        |has_queue| delivery_properties(&(entry.make)(), has_queue).contains(&property);
+    let needs_queue = is_checked(true) && !is_checked(false);
+    oracles::needs(property).or(needs_queue.then_some("message_queue"))
+}
+
+/// Writes a default service with one default dependency, under the manual's field names.
+fn service_defaults() -> String {
+    let needs = Named(vec![("db".to_owned(), NeedSpec::default())]);
+    let former =
+        crate::lab::write_ron(&PartSpec { needs, ..PartSpec::default() }).unwrap_or_default();
+    let mut text = former.clone();
+    for token in source_map::tokens(&former).collect::<Vec<_>>().into_iter().rev() {
+        // Of the two fields that were called `asks`, only the last has a default that is written.
+        if let Some(name) = renamed_fields::current_names(&former[token.range.clone()]).last() {
+            text.replace_range(token.range, name);
+        }
+    }
+    text
 }
 
 /// Returns the label that the UI shows for a message type. Falls back to the type's name if the
@@ -254,5 +290,38 @@ const fn message_class_name(class: MessageClass) -> &'static str {
         MessageClass::Reply => "reply",
         MessageClass::Probe => "probe",
         MessageClass::Control => "control",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lab::read_scenario;
+    use crate::lab::scenario::build_simulation::judged;
+
+    #[test]
+    fn the_defaults_of_a_service_can_be_pasted_and_have_the_manuals_names() {
+        let text = service_defaults();
+        let read = |text| crate::lab::parse::read_ron::<PartSpec>("t", text).expect("it is valid");
+        assert_eq!(read(&text), read(r#"(service_time: "0us", depends_on: ["db"])"#));
+        let manual = include_str!("../../../docs/service-graphs.md");
+        for field in text.split([' ', '(']).filter_map(|it| it.strip_suffix(':')) {
+            assert!(field == "\"db\"" || manual.contains(&format!("`{field}`")), "{field}");
+        }
+    }
+
+    #[test]
+    fn every_property_that_a_run_checks_is_listed() {
+        let queue = r#"Mesh({"users": (rate: "1/s", depends_on: ["jobs"]),
+            "jobs": (message_queue: (), depends_on: ["worker"]), "worker": (replicas: 2)})"#;
+        for (protocol, needs) in [("Raft()", None), (queue, Some("message_queue"))] {
+            let text = format!("Scenario(title: \"t\", nodes: 3, protocol: {protocol})");
+            let scenario = read_scenario("t", &text).expect("it is valid");
+            let entry = scenario.protocol.entry();
+            for property in judged(&scenario) {
+                assert!(checked_properties(entry).any(|it| it.property == property), "{property}");
+            }
+            assert_eq!(required_field(entry, "repeated work"), needs);
+        }
     }
 }

@@ -237,13 +237,18 @@ pub fn judged(scenario: &Scenario) -> Vec<&'static str> {
     let own = scenario.protocol.entry().judged.iter();
     let load = OF_LOAD.iter().filter(|_| scenario.service.is_some());
     let monitors = OF_MONITORS.iter().filter(|_| !scenario.monitors.is_empty());
-    let parts = scenario.service_graph().into_iter().flat_map(|graph| graph.parts);
-    let mut queues = parts.filter(|part| part.spec.message_queue.is_some());
-    let of_queues = queues.next().map(|_| crate::oracles::progress::message_backlog::KIND.property);
-    let can_repeat =
-        of_queues.is_some() || super::ineffective_settings::can_repeat_writes(&scenario.protocol);
+    let mut parts = scenario.service_graph().into_iter().flat_map(|graph| graph.parts);
+    let has_queue = parts.any(|part| part.spec.message_queue.is_some());
+    let delivery = delivery_properties(&scenario.protocol, has_queue);
+    own.chain(load).chain(monitors).copied().chain(delivery).collect()
+}
+
+/// Lists the properties that check for work that is left undone, or done twice.
+pub(crate) fn delivery_properties(protocol: &ProtocolSpec, has_queue: bool) -> Vec<&'static str> {
+    let backlog = has_queue.then_some(crate::oracles::progress::message_backlog::KIND.property);
+    let can_repeat = has_queue || super::ineffective_settings::can_repeat_writes(protocol);
     let repeats = can_repeat.then_some(crate::oracles::errors::repeated_work::KIND.property);
-    own.chain(load).chain(monitors).copied().chain(of_queues).chain(repeats).collect()
+    backlog.into_iter().chain(repeats).collect()
 }
 
 /// Lists a scenario's scheduled inputs in time order. At the same instant, switches are set before

@@ -11,7 +11,7 @@ use crate::sim::{Address, EventKind, Instant, ProtocolEvent, Record};
 pub(crate) static KIND: Kind = Kind {
     property: "processed",
     grade: Severity::Stall,
-    says: "No queued message waits longer than its queue's `max_age`, and none is dead-lettered.",
+    says: "No queued message waits longer than its queue's `max_age`, or uses up `max_deliveries`.",
     hears: Subscriptions::REST,
     make: |_, _| Box::new(MessageBacklog::default()),
 };
