@@ -218,12 +218,29 @@ fn reports(topic: Topic, excerpt: &Thread) -> Vec<Report> {
     reports.extend(excerpt.effects.iter().filter(|it| it.turn == Turn::Equivocates).map(single));
     if let Some(last) = excerpt.effects.last().filter(|it| it.turn != Turn::Equivocates) {
         let alike = excerpt.effects.iter().filter(|it| it.turn == last.turn);
-        let who: BTreeSet<Address> = alike.clone().map(|it| it.who).collect();
-        let senders = alike.map(|it| it.told_by);
-        let mut sources = senders.filter(|it| it.is_none_or(|sender| !who.contains(&sender)));
-        let told_by = sources.next().flatten().filter(|first| sources.all(|it| it == Some(*first)));
+        let all: BTreeSet<Address> = alike.clone().map(|it| it.who).collect();
+        // The sender is news if it decided earlier, or if another node's timeout was reported.
+        let is_news = |sender: &Address| {
+            !all.contains(sender) || excerpt.timeouts.first().is_some_and(|it| it.node != *sender)
+        };
+        let told_by = alike.clone().find_map(|it| it.told_by).filter(is_news);
+        let who = told_by.map_or(all, |sender| reached_from(sender, alike));
         reports.push(Report { who: who.into_iter().collect(), told_by, ..single(last) });
     }
     reports.order_by_key(|it| it.at);
     reports
+}
+
+/// Returns the nodes that learn an outcome from `sender`, directly or through each other.
+fn reached_from<'a>(
+    sender: Address,
+    effects: impl Iterator<Item = &'a Effect>,
+) -> BTreeSet<Address> {
+    let mut reached = BTreeSet::new();
+    for effect in effects {
+        if effect.told_by.is_some_and(|it| it == sender || reached.contains(&it)) {
+            reached.insert(effect.who);
+        }
+    }
+    reached
 }

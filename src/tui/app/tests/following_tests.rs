@@ -410,3 +410,14 @@ fn the_headline_names_the_restarted_coordinator_as_what_ends_the_doubt() {
         assert!(senders.contains(&Address::Node(1)), "{}: {senders:?}", run.name);
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn the_headline_names_a_peer_that_aborts_because_it_never_got_the_prepare() {
+    let text = r#"Scenario(title: "t", protocol: TwoPhaseCommit(), nodes: 9, until: "60s", faults: [
+        (id: "a", at: "20ms", fault: ChannelOmission(from: Node("n1"), to: All, rate: 0.2))])"#;
+    let mut tally = Tally::default();
+    let mut run = Run::of_text("lossy coordinator", text, 1, &mut tally);
+    let senders = outcome_senders(&mut run, 60);
+    assert!(senders.iter().any(|it| *it != Address::Node(1)), "{senders:?}");
+}

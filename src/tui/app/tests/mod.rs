@@ -100,7 +100,10 @@ struct Run<'a> {
 
 impl<'a> Run<'a> {
     fn open(name: &str, seed: u64, tally: &'a mut Tally) -> Run<'a> {
-        let text = builtin::find(name).expect("a built-in scenario");
+        Run::of_text(name, builtin::find(name).expect("a built-in scenario"), seed, tally)
+    }
+
+    fn of_text(name: &str, text: &str, seed: u64, tally: &'a mut Tally) -> Run<'a> {
         let scenario = read_scenario(name, text).expect("a valid scenario");
         let state = State::new(Start::lab(scenario, seed, name), Options::default()).expect("keys");
         let witness = Witness::new(state.lab.as_ref().expect("an open run").session());

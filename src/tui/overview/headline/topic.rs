@@ -86,8 +86,8 @@ pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
         Turn::Decides => format!("{name}: {nodes} decided"),
         // Without the sender, a timeout just before would seem to have decided the outcome.
         Turn::Concludes { commits } => match (told_by, commits) {
-            (Some(sender), true) => format!("{name}: the Commit from {sender} reached {nodes}"),
-            (Some(sender), false) => format!("{name}: the Abort from {sender} reached {nodes}"),
+            (Some(sender), true) => format!("{name}: {sender}'s Commit reached {nodes}"),
+            (Some(sender), false) => format!("{name}: {sender}'s Abort reached {nodes}"),
             (None, true) => format!("{nodes} committed {name}"),
             (None, false) => format!("{nodes} aborted {name}"),
         },
