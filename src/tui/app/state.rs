@@ -229,7 +229,7 @@ impl State {
     pub(crate) fn open_running_cluster(&mut self) {
         self.open_first_run();
         if let Some(lab) = &mut self.lab {
-            lab.skip_start_up();
+            lab.skip_first_second();
         }
     }
 
@@ -248,7 +248,7 @@ impl State {
         });
         lab.homework = lab.homework.take().or_else(|| before?.homework.clone());
         if lab.homework.is_some() {
-            lab.skip_startup();
+            lab.skip_to_first_response();
         }
         lab.cue_script();
         self.make_way_for_run();

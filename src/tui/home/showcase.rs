@@ -36,7 +36,7 @@ impl Showcase {
     pub fn new() -> Showcase {
         let scenario = read_scenario("home", SCENARIO).expect("the scenario is valid");
         let mut lab = Box::new(Lab::new(Session::new(scenario, 1), String::new()));
-        lab.skip_start_up();
+        lab.skip_first_second();
         while lab.pace.within(SLOWDOWN * 1_000).0 > 1_000 && lab.pace.slower() {}
         Showcase { lab, awake_us: AWAKE_US }
     }

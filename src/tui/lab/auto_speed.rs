@@ -82,7 +82,7 @@ pub(super) fn is_starting_up(lab: &Lab) -> bool {
 
 impl Lab {
     /// Runs until the cluster has started up, so that even a key pressed at once finds it working.
-    pub(crate) fn skip_startup(&mut self) {
+    pub(crate) fn skip_to_first_response(&mut self) {
         while is_starting_up(self) {
             let before = self.session.clock();
             self.session.advance_to(before + Span::millis(10), u64::MAX);

@@ -25,7 +25,7 @@ const CLUSTER_READY_AT: Instant = Instant(1_000_000);
 impl Lab {
     /// Advances the run to `CLUSTER_READY_AT`, by which time the default cluster has a leader and
     /// serves clients.
-    pub(in crate::tui) fn skip_start_up(&mut self) {
+    pub(in crate::tui) fn skip_first_second(&mut self) {
         self.session.advance_to(CLUSTER_READY_AT, u64::MAX);
         self.refresh();
     }

@@ -107,7 +107,7 @@ impl<'a> Run<'a> {
         let mut run = Run::open("swim-steady", seed, tally);
         let scenario = read_scenario(name, builtin::find(name).expect("built in")).expect("valid");
         *run.lab() = Lab::new(Session::new(scenario, seed), name.to_owned());
-        run.lab().skip_startup();
+        run.lab().skip_to_first_response();
         run.name = format!("{name} seed {seed}");
         run
     }
