@@ -395,10 +395,9 @@ impl Lab {
         self.stop_at_end();
     }
 
-    /// Plays the story and the request on the map. Returns `false` if this run has no story to play.
-    pub(super) fn play_story(&mut self, real_us: u64) -> bool {
-        let is_free = self.user_controls_time() && !self.is_stopped();
-        let Some(player) = self.incident.shown_mut().filter(|_| is_free) else { return false };
+    /// Plays the story and the request on the map.
+    pub(super) fn play_story(&mut self, real_us: u64) {
+        let Some(player) = self.incident.shown_mut() else { return };
         let trip = player.trip_us.map(|it| it + real_us).filter(|it| *it < TRIP_US);
         player.trip_us = trip.or(self.running.then_some(0));
         if self.running && player.pending_seek.is_none() {
@@ -406,7 +405,6 @@ impl Lab {
             player.playhead.play(&run, is_whole, self.pace.due(real_us).0);
             self.stop_at_end();
         }
-        true
     }
 
     /// Stops playback at the end of the incident, and shows the summary.

@@ -1,6 +1,7 @@
 //! Moves a run whose clock is stopped: by one message, by one line of a script, or by a sentence.
 
-use super::{Lab, STEPS_PER_SLICE};
+use super::Lab;
+use super::clock::STEPS_PER_SLICE;
 use crate::lab::text::message_label;
 use crate::lab::{RunCommand, Seek};
 use crate::sim::kernel::director::{Clock, Director, Waiting};

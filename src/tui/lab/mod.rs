@@ -5,6 +5,7 @@
 pub mod auto_speed;
 pub mod build_control_hints;
 pub(crate) mod choose_overview;
+mod clock;
 pub mod comparison_run;
 mod course_task;
 mod experiments;
@@ -50,7 +51,6 @@ use crate::lab::incidents::Incident;
 use crate::lab::{Fault, FaultStatus, Kind, Origin, RUN_MAX, Session, incidents};
 use crate::oracles::Severity;
 use crate::oracles::{Finding, Signal};
-use crate::sim::script::directive::Cue;
 use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Span, WorldSnapshot};
 use crate::talks::format::Homework;
 use crate::tui::lab::explained::Explanations;
@@ -58,8 +58,6 @@ use crate::tui::lab::incident_player::{IncidentMode, IncidentPlayer};
 use crate::tui::lab::lesson_controller::LessonController;
 use explained::Explained;
 
-/// Number of simulation steps that playback runs between checks of the frame deadline.
-const STEPS_PER_SLICE: u64 = 256;
 /// Number of steps that cause analysis simulates between checks of the frame deadline.
 const ANALYSIS_SLICE: u64 = 2_048;
 /// The same for the reruns that share a frame with playback.
@@ -331,6 +329,7 @@ impl Lab {
     /// stops early when `out_of_time` returns `true`, so that the next frame is not late.
     pub fn tick(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
         self.search_walkthrough(out_of_time);
+        self.advance_analysis(out_of_time);
         self.play(real_us, out_of_time);
         // One slice is done even in a full frame, or playback at full speed would starve the reruns.
         while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
@@ -342,75 +341,11 @@ impl Lab {
         }
     }
 
-    fn play(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
-        self.advance_analysis(out_of_time);
-        let has_story = self.play_story(real_us);
-        self.work_on_incident(out_of_time);
-        if self.jump.is_some() {
-            self.continue_jump(out_of_time);
-        }
-        if let Some(other) = &mut self.other {
-            other.follow(&self.session, out_of_time);
-        }
-        // Do not advance playback while the side-by-side comparison run is catching up.
-        if !self.running || self.waits_for_other() || has_story {
-            return;
-        }
-        if self.is_stopped() {
-            return self.play_messages(real_us);
-        }
-        let from = self.session.clock();
-        let is_led = !self.user_controls_time() || self.pace.is_timed();
-        let (mut planned, mut awaited) = (None, None);
-        match self.incident.shown() {
-            Some(player) => self.pace.follow_incident(player.event_proximity(&self.session)),
-            None if is_led => self.pace.follow(auto_speed::read(self)),
-            None => (planned, awaited) = self.pace_freely(real_us, out_of_time),
-        }
-        let end = self.incident.shown().map(|player| player.incident.end().max(from));
-        let due = planned.unwrap_or_else(|| from + self.pace.due(real_us));
-        let mut target = due.min(end.unwrap_or(Instant(u64::MAX)));
-        if let Some(lesson) = self.guide.as_mut().filter(|_| !self.pace.is_by_hand()) {
-            target = lesson.hurry(from, target, real_us);
-        }
-        let limits = self
-            .cue
-            .and_then(|cue| cue.until)
-            .into_iter()
-            .chain(self.limits.horizon)
-            .chain(awaited);
-        let target = limits.fold(target, Instant::min);
-        // Do not run past a sentence, which stops the clock.
-        let cue = self.session.next_input().filter(|it| Cue::of(&it.input).is_some());
-        let target = cue.map_or(target, |it| it.at.max(from).min(target));
-        let mut reached = self.advance_slice(target);
-        while !reached && !out_of_time() {
-            reached = self.advance_slice(target);
-        }
-        if self.held_by_lesson() {
-            self.running = false;
-        }
-        self.pacing.playback.record((from, self.session.clock()), real_us);
-        self.pace.made(self.session.clock().since(from), real_us, !reached);
-        if self.is_over() {
-            self.running = false;
-        }
-        self.stop_at_end();
-        self.refresh_played(real_us);
-    }
-
     /// Returns whether the run has reached its maximum length. The limit exists because the client
     /// history that the oracles need grows with the run.
     pub fn is_over(&self) -> bool {
         let is_long = self.session.clock() >= Instant(RUN_MAX.0);
         is_long || self.session.next_record() > EventId(RECORDS_MAX)
-    }
-
-    fn advance_slice(&mut self, target: Instant) -> bool {
-        match &mut self.guide {
-            Some(lesson) => lesson.advance(&mut self.session, target, STEPS_PER_SLICE),
-            None => self.session.advance_to(target, STEPS_PER_SLICE),
-        }
     }
 
     /// Returns whether the lesson has paused the run to wait for the learner.

@@ -136,7 +136,20 @@ impl Lab {
         blames
     }
 
-    /// Returns the time to which this tick plays, or `None` if no walkthrough leads the clock.
+    /// Returns whether a walkthrough needs the clock.
+    pub(super) fn is_narrating(&self) -> bool {
+        let narrator = &self.pacing.narrator;
+        let Some(Narration { walkthrough, stage }) = &narrator.narration else {
+            return narrator.is_searching();
+        };
+        // A transaction that has ended in two ways stays on the stage.
+        let is_pinned = self.session.facts().runs_transactions
+            && walkthrough.is_unsafe
+            && self.session.next_input().is_none();
+        *stage != Stage::Past || is_pinned
+    }
+
+    /// Returns the time to which this tick of the walkthrough plays.
     pub(super) fn play_walkthrough(&mut self, real_us: u64) -> Option<Instant> {
         let now = self.session.clock();
         if self.pacing.narrator.is_searching() {
@@ -148,13 +161,9 @@ impl Lab {
             (*stage, walkthrough.verdict_at, self.pacing.narrator.shots.last()?);
         // Participants remember how a transaction ended, so its picture never goes out of date.
         let is_lasting = self.session.facts().runs_transactions;
-        let is_pinned = is_lasting && walkthrough.is_unsafe && self.session.next_input().is_none();
         let shot = self.pacing.narrator.shots.iter().find(|it| now < it.ends);
         let is_read = stage == Stage::Events(walkthrough.events.len())
             && self.pacing.narrator.shown_us >= LAST_EVENT_US;
-        if stage == Stage::Past && !is_pinned {
-            return None;
-        }
         if shot.is_none() && is_read && now < verdict_at {
             let rest = verdict_at.since(last.ends);
             if !is_lasting {

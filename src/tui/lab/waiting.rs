@@ -6,6 +6,7 @@
 
 use super::Lab;
 use super::auto_speed::{self, RecommendedSpeed};
+use super::clock::Stride;
 use super::follower::{Limits, READING_US};
 use super::playback_speed::TICK_MAX_US;
 use crate::lab::MilestoneEvent;
@@ -58,6 +59,18 @@ impl Wait {
     pub fn from(next: EventId) -> Wait {
         Wait { unseen: next, ..Wait::default() }
     }
+}
+
+/// The times that lie ahead in a run that the user controls.
+#[derive(Clone, Copy, Debug)]
+struct Ahead {
+    verdict: Option<Instant>,
+    /// The next scheduled fault or repair.
+    input: Option<Instant>,
+    /// That, or the end of a recording if it is earlier.
+    stop: Option<Instant>,
+    /// The first of all these, unless the user has set the speed.
+    awaited: Option<Instant>,
 }
 
 /// Returns the time by which the latest change has shown its effect, and a timed fault has ended.
@@ -125,69 +138,86 @@ impl Lab {
         verdict
     }
 
-    /// Sets the speed of a run that the user controls, for a tick of `real_us`. Returns the time to
-    /// which a shot plays instead, and a time that the tick must not pass.
-    pub(super) fn pace_freely(
+    /// Adds a tick to the wait, and returns what the user waits for.
+    fn wait(&mut self, real_us: u64) -> Ahead {
+        let verdict = self.awaited_verdict();
+        let input = self.session.next_input().map(|next| next.at).filter(|at| *at > self.scene.now);
+        let stop = input.into_iter().chain(self.limits.end).min();
+        let awaited =
+            if self.pace.is_by_hand() { None } else { verdict.into_iter().chain(stop).min() };
+        let wait = &mut self.pacing.wait;
+        if awaited.is_some() {
+            wait.played_us += real_us;
+        } else {
+            wait.played_us = 0;
+            wait.deadline_us = None;
+        }
+        Ahead { verdict, input, stop, awaited }
+    }
+
+    /// Returns the stride to a planned time. A speed that the user has set overrides all plans.
+    fn stride(&self, target: Option<Instant>, ahead: Ahead) -> Stride {
+        if self.pace.is_by_hand() {
+            Stride::default()
+        } else {
+            Stride { target, limit: ahead.input }
+        }
+    }
+
+    pub(super) fn pace_by_narrator(&mut self, real_us: u64) -> Stride {
+        let ahead = self.wait(real_us);
+        let target = self.play_walkthrough(real_us.min(TICK_MAX_US));
+        if self.pacing.narrator.narration.as_ref().is_some_and(Narration::has_verdict) {
+            // A walkthrough brings its own verdict.
+            self.pacing.wait = Wait::from(self.session.next_record());
+        }
+        self.stride(target, ahead)
+    }
+
+    pub(super) fn pace_by_follower(
         &mut self,
         real_us: u64,
         out_of_time: &mut dyn FnMut() -> bool,
-    ) -> (Option<Instant>, Option<Instant>) {
-        self.check_plans();
-        let (now, verdict) = (self.scene.now, self.awaited_verdict());
-        let input = self.session.next_input().map(|it| it.at).filter(|at| *at > now);
-        let before = input.into_iter().chain(self.limits.end).min();
-        let is_automatic = !self.pace.is_by_hand();
-        let awaited = verdict.into_iter().chain(before).min().filter(|_| is_automatic);
-        self.pacing.wait.played_us =
-            if awaited.is_some() { self.pacing.wait.played_us + real_us } else { 0 };
-        self.pacing.wait.deadline_us = self.pacing.wait.deadline_us.filter(|_| awaited.is_some());
-        let (played_us, limit) = (self.pacing.wait.played_us, input.filter(|_| is_automatic));
-
-        // The only decision of a write-once register is made while the cluster starts.
-        let is_starting = auto_speed::is_starting_up(self) && !self.session.facts().decides_once;
-        let is_following = self.follows_topic() && !is_starting && real_us > 0;
-        if is_following
-            && !self.pace.is_racing()
-            && let Some(target) = self.play_walkthrough(real_us.min(TICK_MAX_US))
-        {
-            if self.pacing.narrator.narration.as_ref().is_some_and(Narration::has_verdict) {
-                // A walkthrough brings its own verdict.
-                self.pacing.wait = Wait::from(self.session.next_record());
-            }
-            return (is_automatic.then_some(target), limit);
-        }
-        let (planned_us, most_us, deadline_us) =
-            if is_following && (verdict.is_some() || before != input) {
+    ) -> Stride {
+        let ahead = self.wait(real_us);
+        let Wait { played_us, deadline_us, .. } = self.pacing.wait;
+        let (planned_us, most_us, latest_us) =
+            if ahead.verdict.is_some() || ahead.stop != ahead.input {
                 (PLANNED_US, SHOTS_MAX_US, LATE_DEADLINE_US)
             } else {
                 (WATCHED_US, WATCHED_US, DEADLINE_US)
             };
-        if is_following {
-            let limits =
-                Limits { before, left_us: awaited.map(|_| planned_us.saturating_sub(played_us)) };
-            let has_time = self.pacing.wait.deadline_us.is_none()
-                && played_us <= most_us
-                && !self.pace.is_racing();
-            if has_time
-                && let Some(target) =
-                    self.follow_topic(real_us.min(TICK_MAX_US), limits, out_of_time)
-            {
-                return (is_automatic.then_some(target), limit);
+        if deadline_us.is_none() && played_us <= most_us && !self.pace.is_racing() {
+            let left_us = ahead.awaited.map(|_| planned_us.saturating_sub(played_us));
+            let limits = Limits { before: ahead.stop, left_us };
+            let target = self.follow_topic(real_us.min(TICK_MAX_US), limits, out_of_time);
+            if target.is_some() {
+                return self.stride(target, ahead);
             }
-            self.leave_shots();
         }
-        match awaited.filter(|_| is_following || played_us > most_us) {
-            Some(at) => {
-                let due_us = *self
-                    .pacing
-                    .wait
-                    .deadline_us
-                    .get_or_insert(deadline_us.min(played_us + HURRY_US));
-                self.pace.catch_up(at.since(now), due_us.saturating_sub(played_us));
-            }
+        self.leave_shots();
+        match ahead.awaited {
+            Some(at) => self.hurry(at, latest_us),
             None => self.pace_without_topic(played_us),
         }
-        (None, limit)
+        self.stride(None, ahead)
+    }
+
+    pub(super) fn pace_by_speed(&mut self, real_us: u64) -> Stride {
+        let ahead = self.wait(real_us);
+        let played_us = self.pacing.wait.played_us;
+        match ahead.awaited {
+            Some(at) if played_us > WATCHED_US => self.hurry(at, DEADLINE_US),
+            _ => self.pace_without_topic(played_us),
+        }
+        self.stride(None, ahead)
+    }
+
+    /// Sets the speed that reaches `at` before the wait has lasted for `latest_us`.
+    fn hurry(&mut self, at: Instant, latest_us: u64) {
+        let wait = &mut self.pacing.wait;
+        let due_us = *wait.deadline_us.get_or_insert(latest_us.min(wait.played_us + HURRY_US));
+        self.pace.catch_up(at.since(self.scene.now), due_us.saturating_sub(wait.played_us));
     }
 
     fn pace_without_topic(&mut self, played_us: u64) {
