@@ -43,6 +43,7 @@ mod formats {
     mod mutations;
     mod release_0_4;
     mod release_0_5;
+    mod release_0_6;
     mod scenario_files;
     mod script_spelling;
     mod stored;
