@@ -96,9 +96,16 @@ impl<'a> Assessment<'a> {
             let bars = self.while_stopped(&nodes, nodes.len());
             lanes.insert(0, Lane { what: error(ErrorKind::Outage(Outage::Total)), bars });
         }
-        lanes.extend(self.faults.iter().rev().filter_map(|fault| self.downtime_lane(fault)));
         lanes.extend(self.backlog_lane());
+        lanes.extend(self.faults.iter().rev().filter_map(|fault| self.direct_lane(fault)));
         lanes.extend(self.current.errors.iter().map(|error| self.present_lane(error)));
+        if let Some(unprovoked) = self.unprovoked_lane() {
+            // A slow first election, for example, has an error of its own.
+            let start = |lane: &Lane<Error<'a>>| lane.bars.iter().map(|bar| bar.start).min();
+            if lanes.iter().filter_map(start).all(|other| Some(other) > start(&unprovoked)) {
+                lanes.push(unprovoked);
+            }
+        }
         // This mostly repeats the lane of a stale leader.
         lanes.order_by_key(|lane| {
             lane.what.finding().is_some_and(|it| properties::is(it, &[&two_leaders::KIND]))
@@ -121,7 +128,7 @@ impl<'a> Assessment<'a> {
         };
         let Some(start) = start else { return finding.at };
         // A request that was already under way when a fault began was not stuck until then.
-        let onsets = self.faults.iter().filter(|it| it.activated.is_some()).map(|it| it.onset);
+        let onsets = self.faults.iter().filter_map(|fault| Some(fault.activated?.1));
         let is_first = onsets.clone().all(|at| at > start);
         let fault =
             onsets.filter(|at| *at >= start && (is_first || *at <= start + bounds.on_time)).min();
@@ -152,19 +159,43 @@ impl<'a> Assessment<'a> {
             .joined(BURST_GAP)
     }
 
-    /// Lists the immediate effect of each fault that has acted. Unless the fault crashes nodes
-    /// repeatedly, that lasts as long as the fault, and has no lane.
-    pub(crate) fn direct_errors(&self) -> impl Iterator<Item = (&AssessedFault, Error<'a>)> {
-        let acted = self.faults.iter().filter(|fault| fault.activated.is_some());
-        acted.map(|fault| (fault, errors::direct(self, fault)))
+    /// Returns the immediate effect of the fault that is being assessed, if that has acted.
+    pub(crate) fn direct_error(&self) -> Option<Error<'a>> {
+        let fault = self.fault().filter(|fault| fault.activated.is_some())?;
+        Some(errors::direct(self, fault))
     }
 
-    /// Returns the lane of the times at which a fault's nodes were down, unless it repeats the
-    /// fault's bar.
-    fn downtime_lane(&self, fault: &AssessedFault) -> Option<Lane<Error<'a>>> {
-        let period =
-            self.active_period(fault).filter(|_| fault.effect == FaultEffect::NodesDown)?;
+    /// Returns the lane of what made requests fail before any fault acted, unless that is current.
+    fn unprovoked_lane(&self) -> Option<Lane<Error<'a>>> {
+        let mut current = self.current.errors.iter();
+        if current.any(|error| matches!(error.kind, ErrorKind::Background | ErrorKind::Contention))
+        {
+            return None;
+        }
+        let first = self.faults.iter().filter_map(|fault| fault.activated).min();
+        let (record, end) = first.unwrap_or((self.session.next_record(), self.now));
+        let counts = self.session.requests().counts(Instant::ZERO, record);
+        let kind = match counts.slow + counts.unanswered() {
+            0 if counts.rejected == 0 => return None,
+            0 => ErrorKind::Contention,
+            _ => ErrorKind::Background,
+        };
+        let mut bars = [self.bursts(Suffering::Failed), self.bursts(Suffering::Slow)].concat();
+        bars.retain(|bar| bar.start < end);
+        for bar in &mut bars {
+            bar.end = bar.end.min(end);
+        }
+        Some(Lane { what: Error { kind, is_over: true }, bars })
+    }
+
+    /// Returns the lane of a fault's immediate effect, if it has acted. That lasts as long as the
+    /// fault, unless it crashes nodes repeatedly.
+    fn direct_lane(&self, fault: &AssessedFault) -> Option<Lane<Error<'a>>> {
+        let period = self.active_period(fault)?;
         let what = errors::direct(self, fault);
+        if fault.effect != FaultEffect::NodesDown {
+            return Some(Lane { what, bars: vec![period] });
+        }
         let is_whole =
             matches!(what.kind, ErrorKind::Outage(Outage::QuorumLost | Outage::Service(_)));
         let down =
@@ -172,7 +203,8 @@ impl<'a> Assessment<'a> {
         let own =
             |bar: &Bar| Bar { start: bar.start.max(period.start), end: bar.end.min(period.end) };
         let bars: Vec<Bar> = down.iter().map(own).filter(|bar| bar.start < bar.end).collect();
-        (bars != [period]).then_some(Lane { what, bars })
+        // A crash that has taken no time yet is still an error.
+        Some(Lane { what, bars: if bars.is_empty() { vec![Bar::at(period.start)] } else { bars } })
     }
 
     /// Returns the lane of a current error. It has no bars if another lane has the error's history.

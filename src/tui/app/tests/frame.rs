@@ -67,9 +67,17 @@ impl Frame {
         let names = run.error_lanes().into_iter().map(|lane| text::error(run, &lane.what).name);
         let names: BTreeSet<String> = names.collect();
         let hidden = names.iter().filter(|name| !errors.contains(&name.to_lowercase())).count();
-        let counted =
-            [" other kinds ", " kinds of error "].map(|it| self.numbers_before(it)).concat();
-        found.unless(hidden <= counted.iter().sum(), "each error is named or counted");
+        let counts =
+            errors.split(" +").filter_map(|rest| rest.split(' ').next()?.parse::<usize>().ok());
+        found.unless(hidden <= counts.sum(), "each error is named or counted");
+        let first_bar = |rows: &str| {
+            rows.lines().filter_map(|row| row.chars().position(|cell| "━◄".contains(cell))).min()
+        };
+        found.unless(
+            first_bar(&failures)
+                .is_none_or(|failure| first_bar(&errors).is_some_and(|error| error <= failure)),
+            "no failure is drawn before the first error",
+        );
         let has_error = run.faults.iter().any(|fault| fault.activated.is_some());
         found.unless(
             !has_error || !errors.contains(" none "),
@@ -87,12 +95,15 @@ impl Frame {
             else {
                 let is_listed = labels.iter().any(|it| failures.contains(&it[1..]));
                 found.unless(
-                    real == 0 || is_listed || failures.contains(" kinds "),
+                    real == 0 || is_listed || failures.contains(" +"),
                     "no lane is dropped silently",
                 );
                 continue;
             };
-            let drawn = row.rsplit(' ').find_map(|word| word.parse().ok());
+            let drawn = row
+                .split(' ')
+                .filter(|word| !word.starts_with('+'))
+                .find_map(|word| word.parse().ok());
             let waiting = if fate == Fate::Slow { seen.overdue() } else { 0 };
             found.unless(
                 [Some(real), Some(real + waiting)].contains(&drawn),

@@ -73,8 +73,10 @@ pub(crate) fn draw(
     let has_axis = area.height != HEIGHT_MIN + 1 || summary.assessment.faults.len() < 3;
     let room = usize::from(area.height - u16::from(has_axis));
     let mut groups = rows::read(summary, room - usize::from(has_latency));
-    // The failures repeat what the latency shows, so it gives way if a group would name nothing.
-    if has_latency && groups.iter().any(|rows| matches!(&rows[..], [only] if only.is_shared)) {
+    // The failures repeat what the latency shows, so it gives way if a group would have to share one row.
+    if has_latency
+        && groups.iter().any(|rows| matches!(&rows[..], [only] if !only.others.is_empty()))
+    {
         (groups, has_latency) = (rows::read(summary, room), false);
     }
     // The axis gives way to a rare long name, except in the narrow columns of compared runs.
@@ -135,15 +137,10 @@ impl Painter<'_> {
         let label = first_fit(labels, self.labels.width.into());
         self.canvas.put(self.labels.x, y, &label, style);
         let ink = if row.is_cause { StyleRole::Title } else { StyleRole::Muted };
-        if !row.is_shared || label != row.labels[0] {
-            self.canvas.put_first_fit(Rect { y, ..self.notes }, &row.notes, ink);
-        }
-        if !row.remarks.is_empty() {
-            self.canvas.put_first_fit(Rect { y, ..self.plot }, &row.remarks, StyleRole::Muted);
-            return;
-        }
+        self.canvas.put_first_fit(Rect { y, ..self.notes }, &row.notes, ink);
         self.bars(&[Bar { start: self.axis.from, end: self.now }], y, '·', StyleRole::Border);
         self.bars(&row.latent, y, '╌', style);
+        self.bars(&row.others, y, '─', StyleRole::Muted);
         self.bars(&row.bars, y, '━', style);
         if row.bars.iter().chain(&row.latent).any(|bar| bar.start < self.axis.from) {
             self.canvas.glyph(self.plot.x, y, '◄', style);

@@ -1,4 +1,4 @@
-//! The rows of the lanes. Each draws only what its label names.
+//! The rows of the lanes. A row's thick bars are only those of what its label names.
 
 use super::marks;
 use crate::causes::attribution::Blame;
@@ -25,13 +25,11 @@ pub(crate) struct Row {
     pub bars: Vec<Bar>,
     /// The periods in which a fault is latent.
     pub latent: Vec<Bar>,
-    /// Alternative texts in place of the bars, longest first.
-    pub remarks: Vec<String>,
+    /// The periods of the lanes that share the row with the one that it names.
+    pub others: Vec<Bar>,
     /// Alternative texts for the end of the row, longest first.
     pub notes: Vec<String>,
     pub is_cause: bool,
-    /// Whether it stands for several lanes. Its longest label then lists them, as its notes do.
-    pub is_shared: bool,
     /// Whether it only says that its group has no lane.
     pub is_empty: bool,
     /// The record at which it began, or an example.
@@ -42,6 +40,10 @@ pub(crate) struct Row {
 }
 
 impl Row {
+    fn start(&self) -> Option<Instant> {
+        self.bars.iter().map(|bar| bar.start).min()
+    }
+
     fn empty(label: &str) -> Row {
         Row { labels: vec![label.to_owned()], is_empty: true, ..Row::default() }
     }
@@ -52,7 +54,7 @@ impl Row {
 pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
     let run = &summary.assessment;
     let failures: Vec<Row> = run.failure_lanes().into_iter().map(|it| failure(run, it)).collect();
-    let errors = errors(run);
+    let mut errors = errors(run);
     // A fault has many side effects, which would leave no height for the latency.
     let wanted = [run.faults.len(), errors.len().min(room.div_ceil(2)), failures.len()];
     let mut shares = [1; 3];
@@ -61,9 +63,12 @@ pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
         shares[group] +=
             usize::from(shares[group] < wanted[group] && shares.iter().sum::<usize>() < room);
     }
+    if let Some(first_failure) = failures.iter().filter_map(Row::start).min() {
+        keep_an_earlier_error(&mut errors, shares[1], first_failure);
+    }
     [
         faults(summary, shares[0]),
-        fitted(errors, shares[1], "error"),
+        fitted(errors, shares[1]),
         if failures.is_empty()
             && !summary.moment.session.is_in_lesson()
             && summary.assessment.violation().is_some()
@@ -73,41 +78,48 @@ pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
                 ..Row::empty("")
             }]
         } else {
-            fitted(failures, shares[2], "failure")
+            fitted(failures, shares[2])
         },
     ]
 }
 
-/// Keeps `count` rows. If there are more, the last one stands for all that are left, and says so.
-fn fitted(mut rows: Vec<Row>, count: usize, noun: &str) -> Vec<Row> {
-    if rows.is_empty() {
-        return vec![Row::empty("None")];
+/// Makes sure that one of the first `count` errors, which get a label, begins by the first failure.
+/// Otherwise the failure would seem to have come first.
+fn keep_an_earlier_error(errors: &mut [Row], count: usize, failure: Instant) {
+    let earlier = errors.iter().position(|row| row.start().is_some_and(|start| start <= failure));
+    if let Some(place) = earlier.filter(|place| *place >= count) {
+        errors[count - 1..=place].rotate_right(1);
     }
-    let others = if rows.len() > count { rows.split_off(count - 1) } else { Vec::new() };
-    rows.order_by_key(|row| row.bars.iter().map(|bar| bar.start).min());
-    if others.is_empty() {
-        return rows;
+}
+
+/// Keeps the first `count` rows, in the order in which they began. The least important of them also
+/// counts and lists those that are left.
+fn fitted(mut rows: Vec<Row>, count: usize) -> Vec<Row> {
+    let others = rows.split_off(count.min(rows.len()));
+    let Some(last) = rows.last_mut() else { return vec![Row::empty("None")] };
+    if !others.is_empty() {
+        for label in &mut last.labels {
+            *label = format!("{label} +{}", others.len());
+        }
+        last.others = others.iter().flat_map(|row| row.bars.clone()).collect();
+        last.notes = shared_notes(last, &others);
     }
-    // A bare number would read as that of the requests that failed.
-    let label = match (rows.is_empty(), others.len()) {
-        (true, count) => format!("{count} kinds of {noun}"),
-        (false, count) => format!("{count} other kinds"),
-    };
-    let list = |rows: &[Row], part: fn(&Row) -> &str| {
-        let listed = rows.iter().map(part).collect::<Vec<_>>().join(", ");
-        if rows.len() == others.len() { listed } else { listed + " etc." }
-    };
-    let parts = (2..=others.len()).rev().map(|kept| &others[..kept]).chain(others.chunks(1));
-    let lists = parts.flat_map(|rows| [list(rows, |it| &it.counted), list(rows, |it| &it.name)]);
-    let notes: Vec<String> = lists.collect();
-    rows.push(Row {
-        labels: vec![capitalised(&notes[0]), label],
-        is_shared: true,
-        notes,
-        bars: others.iter().flat_map(|row| row.bars.clone()).collect(),
-        ..Row::default()
-    });
+    rows.order_by_key(Row::start);
     rows
+}
+
+/// Lists the forms of a shared row's note, longest first. Its own count outlasts the list.
+fn shared_notes(own: &Row, others: &[Row]) -> Vec<String> {
+    let own_note = own.notes.first().map(|note| format!("{note} ")).unwrap_or_default();
+    let mut notes = Vec::new();
+    for kept in (1..=others.len()).rev() {
+        let listed: Vec<&str> = others[..kept].iter().map(|row| row.counted.as_str()).collect();
+        let rest = if kept < others.len() { " etc." } else { "" };
+        notes.push(format!("{own_note}+{}{rest}", listed.join(", ")));
+    }
+    notes.extend(own.notes.iter().cloned());
+    notes.push(format!("and {}", format_count(others.len(), "other kind")));
+    notes
 }
 
 fn whole_run(summary: &RunSummary<'_>) -> Counts {
@@ -178,7 +190,7 @@ fn fault(summary: &RunSummary<'_>, fault: &AssessedFault) -> Row {
     }
 }
 
-/// Lists one row for each name. The errors that last come first.
+/// Lists one row for each name: the current error, the fault's direct one, and then those that last.
 fn errors(run: &Assessment<'_>) -> Vec<Row> {
     let mut rows: Vec<Row> = Vec::new();
     for Lane { what, bars } in run.error_lanes() {
@@ -198,34 +210,12 @@ fn errors(run: &Assessment<'_>) -> Vec<Row> {
         rows.push(Row { labels, bars, notes, event, name, counted, ..Row::default() });
     }
     let current = run.error().map(|error| text::error(run, error).name);
+    let direct = run.direct_error().map(|error| text::error(run, &error).name);
     rows.order_by_key(|row| {
-        (Some(&row.name) != current.as_ref(), row.bars.iter().all(|bar| bar.end < run.now))
+        let is_over = row.bars.iter().all(|bar| bar.end < run.now);
+        (Some(&row.name) != current.as_ref(), Some(&row.name) != direct.as_ref(), is_over)
     });
-    if rows.is_empty() { Vec::from_iter(direct_errors(run)) } else { rows }
-}
-
-/// Names the faults' immediate effects without repeating their bars. A fault that has acted has made
-/// an error, so the group must not say that there is none.
-fn direct_errors(run: &Assessment<'_>) -> Option<Row> {
-    let named = run.direct_errors().map(|(fault, error)| (fault, text::error(run, &error).name));
-    let (label, remarks) = match &named.collect::<Vec<_>>()[..] {
-        [] => return None,
-        [(fault, name)] => {
-            let (id, lasts) =
-                (fault.fault.id, if fault.healed.is_some() { "lasted" } else { "lasts" });
-            (capitalised(name), vec![format!("as long as {id} {lasts}"), format!("with {id}")])
-        }
-        several => {
-            let each = several.iter().map(|(fault, name)| format!("{name} ({})", fault.fault.id));
-            let ids = several.iter().map(|(fault, _)| fault.fault.id.to_string());
-            let remarks = [
-                each.collect::<Vec<_>>().join(", "),
-                format!("of {}", ids.collect::<Vec<_>>().join(", ")),
-            ];
-            ("Direct effects".to_owned(), remarks.into())
-        }
-    };
-    Some(Row { labels: vec![label], remarks, ..Row::default() })
+    rows
 }
 
 fn failure(run: &Assessment<'_>, Lane { what, bars }: Lane<Failure<'_>>) -> Row {
