@@ -213,6 +213,14 @@ pub(crate) fn format_transaction(transaction: CallId) -> String {
     }
 }
 
+/// Returns the number of a client's request, as `s3` if it belongs to a load spike.
+pub(crate) fn short_serial(serial: u32) -> String {
+    match serial.checked_sub(CallId::SERIES) {
+        Some(number) => format!("s{number}"),
+        None => serial.to_string(),
+    }
+}
+
 /// Shortens the ids of a load spike's requests, which traces and JSON write in full: `c1#100000003`
 /// becomes `c1#s3`.
 pub(crate) fn shorten_surge_ids(text: Cow<'_, str>) -> Cow<'_, str> {

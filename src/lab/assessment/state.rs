@@ -5,6 +5,7 @@ use super::{
     Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Leadership, Levels, Outage,
     Sign, properties,
 };
+use crate::faults::FaultSpec;
 use crate::lab::FaultStatus;
 use crate::lab::service_levels::RequestGroup;
 use crate::oracles::display_names::HeadlineGroup;
@@ -14,7 +15,9 @@ use crate::oracles::{Finding, Severity};
 use crate::sim::{Address, Instant, Span};
 
 /// How long a cluster has to serve clients under a fault before the fault counts as tolerated.
-pub(super) const TOLERATED_AFTER: Span = Span::millis(500);
+pub(crate) const TOLERATED_AFTER: Span = Span::millis(500);
+/// A burst ends at once, but its requests go on for this long, which is their usual deadline.
+const BURST_PERIOD: Span = Span::secs(2);
 
 /// The state of a run. If several apply, the first in this order is chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,7 +134,13 @@ fn outage<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
 }
 
 fn overload<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
-    let is_loaded = run.active_fault()?.effect == FaultEffect::ExtraLoad;
+    let is_burst = run.faults.iter().any(|fault| {
+        matches!(fault.fault.spec.inner(), FaultSpec::Burst { .. })
+            && !fault.is_armed
+            && run.ago(fault.onset) <= BURST_PERIOD
+    });
+    let is_loaded =
+        is_burst || run.active_fault().is_some_and(|fault| fault.effect == FaultEffect::ExtraLoad);
     (is_loaded && !run.cluster.backlogs.is_empty()).then_some(State::Overloaded)
 }
 
@@ -239,9 +248,9 @@ fn failing_services<'a>(run: &Assessment<'_>, levels: &Levels) -> Option<State<'
 fn backlog<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     run.cluster.backlogs.first()?;
     match (run.active_fault(), run.failure()) {
-        (Some(_), _) => Some(State::Backlogged),
-        (None, Some(_)) if !run.faults.is_empty() => Some(State::Recovering(Symptom::Backlog)),
-        (None, _) => None,
+        _ if run.faults.is_empty() => None,
+        (None, Some(_)) => Some(State::Recovering(Symptom::Backlog)),
+        _ => Some(State::Backlogged),
     }
 }
 

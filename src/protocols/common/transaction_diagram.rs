@@ -4,6 +4,7 @@ use super::defer_until_durable::DeferredEvents;
 use super::diagram::{Cell, Column, Diagram, Fact, Moment, Tone, nodes_that};
 use super::topic::Topic;
 use super::transaction_participant::{KnownOutcome, Outcomes, Phase, Records};
+use crate::sim::event_and_timer_text::short_serial;
 use crate::sim::{Address, CallId, EventKind, Op, ProcessState, ProtocolEvent};
 
 const IN_DOUBT: &str = "yes, in doubt";
@@ -229,7 +230,8 @@ impl Transactions<'_> {
             Column::optional("commits", 3),
             Column::optional("aborts", 3),
         ];
-        let name = transaction.map(|it| format!("Transaction {} of {}", it.serial, it.client));
+        let name = transaction
+            .map(|call| format!("Transaction {} of {}", short_serial(call.serial), call.client));
         Diagram {
             frontier: None,
             topic: transaction.map(Topic::from),

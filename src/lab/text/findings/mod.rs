@@ -47,9 +47,12 @@ impl Context<'_> {
     fn fill(&self, template: &str) -> String {
         let session = self.session;
         let at = session.record(self.evidence.finding.event).and_then(|it| it.who);
-        let has_ended =
-            template.contains("{for a while}") && session.end_of(self.evidence.finding).is_some();
+        let has_ended = session.end_of(self.evidence.finding).is_some();
         let text = template
+            .replace("{is}", if has_ended { "was" } else { "is" })
+            .replace("{are}", if has_ended { "were" } else { "are" })
+            .replace("{does}", if has_ended { "did" } else { "does" })
+            .replace("{do}", if has_ended { "did" } else { "do" })
             .replace("{leader}", leader_title(session))
             .replace("{epoch}", session.scenario().protocol.entry().words.epoch)
             .replace("{for a while}", if has_ended { " for a while" } else { "" });
@@ -86,7 +89,7 @@ fn fill(template: &str, evidence: &Evidence<'_>, at: Option<Address>) -> String 
         .replace("{text}", &evidence.finding.text)
 }
 
-pub(super) fn leader_title(session: &Session) -> &'static str {
+pub(crate) fn leader_title(session: &Session) -> &'static str {
     let characteristics = session.scenario().characteristics(false);
     let is_primary = characteristics.lock_service.is_some() || characteristics.has_views;
     if is_primary { "primary" } else { "leader" }

@@ -5,6 +5,7 @@ use crate::lab::text::statements;
 use crate::oracles::Subject;
 use crate::oracles::finding_facts::{self, Evidence};
 use crate::sim::event_and_timer_text::note_text;
+use crate::sim::event_and_timer_text::short_serial;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record};
 
 pub(super) fn invented_value(evidence: &Evidence<'_>) -> Option<String> {
@@ -120,7 +121,7 @@ pub(super) fn second_value(evidence: &Evidence<'_>) -> Option<String> {
 /// Names the transaction, because the nodes may long since be busy with others.
 pub(super) fn split_transaction(evidence: &Evidence<'_>) -> Option<String> {
     let Subject::Call(client, serial) = evidence.finding.subject else { return None };
-    Some(format!("transaction {serial} of {client} both committed and aborted"))
+    Some(format!("transaction {} of {client} both committed and aborted", short_serial(serial)))
 }
 
 pub(super) fn conflicting_successes(context: &Context<'_>, usual: Said) -> Said {

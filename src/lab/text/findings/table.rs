@@ -8,6 +8,7 @@
 //! | `{both}` | The first two nodes of its evidence |
 //! | `{leader}`, `{epoch}` | The protocol's words for these |
 //! | `{for a while}` | Those words, if the finding has ended since |
+//! | `{is}`, `{are}`, `{does}`, `{do}` | Those verbs, in the past tense if it has ended |
 //! | `{text}` | The oracle's own text, where that has measurements which the finding lacks |
 //! | `{name}` | The name of the violation |
 
@@ -217,25 +218,30 @@ pub(super) static TABLE: &[Wording] = &[
         "the evidence does not identify the nodes that broke the rules",
     ),
     // Leaders and logs
-    row(&no_leader::KIND, "no leader", "Why is there no {leader}?", "the cluster has no {leader}"),
+    row(
+        &no_leader::KIND,
+        "no leader",
+        "Why {is} there no {leader}?",
+        "the cluster has no {leader}",
+    ),
     row(
         &stale_leader::KIND,
         "{who} is a stale leader",
-        "Why does {who} still act as {leader}?",
+        "Why {does} {who} still act as {leader}?",
         "{who} has been replaced, but still acts as {leader}",
     )
     .with_special_statement(special::stale_leader),
     row(
         &two_leaders::KIND,
         "{who} and {other} both claim to be leader",
-        "Why are there two leaders?",
+        "Why {are} there two leaders?",
         "{who} and {other} both act as {leader}",
     )
     .with_label("{name}: {who}, {other}"),
     row(
         &election_safety::KIND,
         "{text}",
-        "Why are there two leaders?",
+        "Why {are} there two leaders?",
         "{both} both win the same {epoch}",
     ),
     row(
@@ -259,13 +265,13 @@ pub(super) static TABLE: &[Wording] = &[
     row(
         &lagging_replica::KIND,
         "{who} lacks acknowledged writes",
-        "Why does {who} lack data?",
-        "{who} lacks acknowledged writes",
+        "Why {does} {who} lack data?",
+        "{who} lacks acknowledged writes{for a while}",
     ),
     row(
         &diverged_log::KIND,
         "{who} has a divergent log",
-        "Why does the log of {who} differ?",
+        "Why {does} the log of {who} differ?",
         "{who} has entries that conflict with another log",
     ),
     // Transactions
@@ -303,27 +309,27 @@ pub(super) static TABLE: &[Wording] = &[
     row(
         &in_doubt::AC5,
         "{who} is in doubt",
-        "Why is {who} blocked?",
+        "Why {is} {who} blocked?",
         "{who} can neither commit nor abort its transaction{for a while}",
     ),
     row(
         &in_doubt::NON_BLOCKING,
         "{who} is in doubt",
-        "Why is {who} blocked?",
+        "Why {is} {who} blocked?",
         "{who} can neither commit nor abort its transaction{for a while}",
     ),
     // Failure detection
     row(
         &false_suspicion::KIND,
         "{who} falsely suspects {other}",
-        "Why does {who} suspect {other}?",
+        "Why {does} {who} suspect {other}?",
         "{who} suspects {other}, which has not crashed",
     )
     .with_label("{name} of {other}"),
     row(
         &eventual_accuracy::KIND,
         "{text}",
-        "Why does {who} suspect {other}?",
+        "Why {does} {who} suspect {other}?",
         "{who} suspects {other}, which has not crashed",
     ),
     row(
@@ -335,31 +341,31 @@ pub(super) static TABLE: &[Wording] = &[
     row(
         &membership_completeness::KIND,
         "{text}",
-        "Why is the crash of {who} not detected?",
+        "Why {is} the crash of {who} not detected?",
         "not every member declares {who} dead in time",
     ),
     row(
         &strong_completeness::KIND,
         "{who} did not detect the crash of {other} in time",
-        "Why is the crash of {other} not detected?",
+        "Why {is} the crash of {other} not detected?",
         "{who} does not suspect {other} in time",
     ),
     row(
         &suspects_failing_service::KIND,
         "{text}",
-        "Why is the outage not detected?",
+        "Why {is} the outage not detected?",
         "requests fail, but no node is suspected",
     ),
     row(
         &gray_failure::KIND,
         "{who} fails requests but passes health checks",
-        "Why does {who} look healthy?",
+        "Why {does} {who} look healthy?",
         "{who} serves clients badly, but passes the health check of {other}",
     ),
     row(
         &false_alarm::KIND,
         "{text}",
-        "Why does {who} look unhealthy?",
+        "Why {does} {who} look unhealthy?",
         "{who} serves its clients, but fails the health check of {other}",
     ),
     // Service
@@ -398,7 +404,7 @@ pub(super) static TABLE: &[Wording] = &[
     row(
         &overloaded::KIND,
         "{who}'s queue has filled up",
-        "Why is {who} overloaded?",
+        "Why {is} {who} overloaded?",
         "{who}'s queue has filled up",
     )
     .with_special_brief(special::exhausted_pool)
@@ -406,14 +412,14 @@ pub(super) static TABLE: &[Wording] = &[
     row(
         &impaired_service::KIND,
         "{text}",
-        "Why is {who} impaired?",
+        "Why {is} {who} impaired?",
         "{who} is running, but not doing its job",
     )
     .with_special_statement(special::impairment),
     row(
         &message_backlog::KIND,
         "{text}",
-        "Why are messages not processed?",
+        "Why {are} messages not processed?",
         "messages in {who} are processed late or not at all",
     )
     .with_special_statement(special::backlog),
@@ -427,7 +433,7 @@ pub(super) static TABLE: &[Wording] = &[
     row(
         &consensus_progress::KIND,
         "{text}",
-        "Why is there no progress?",
+        "Why {is} there no progress?",
         "requests make no progress{for a while}",
     ),
     row(
@@ -439,7 +445,7 @@ pub(super) static TABLE: &[Wording] = &[
     row(
         &convergence::KIND,
         "{text}",
-        "Why do the replicas differ?",
+        "Why {do} the replicas differ?",
         "the replicas do not converge in time",
     ),
     row(

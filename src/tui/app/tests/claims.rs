@@ -5,7 +5,10 @@ use super::witness::{Fate, Witness};
 use crate::lab::assessment::{
     Assessment, ErrorKind, FailureKind, Grade, Outage, State, Symptom, properties,
 };
-use crate::sim::{Address, Instant, Op, Outcome, ProcessState, Span};
+use crate::oracles::Bounds;
+use crate::sim::{
+    Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, ProcessState, Span,
+};
 
 pub fn check(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
     counts(run, seen, found);
@@ -113,7 +116,9 @@ fn state(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
         State::StaleLeader { old: one, new: other } | State::SplitBrain(one, other) => {
             leads(one) && leads(other)
         }
-        State::Overloaded => active.is_some_and(|fault| fault.targets.is_empty()),
+        State::Overloaded => {
+            active.is_some_and(|fault| fault.targets.is_empty()) || has_recent_burst(run)
+        }
         State::Unsafe(finding) | State::Ongoing(finding) => finding.at <= seen.now,
         State::Stalled(_) => !is_all_over,
         State::SloMissed => false,
@@ -125,6 +130,16 @@ fn state(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
         is_unsafe || !seen.has_disagreement || is_about_one_order,
         "disagreement is unsafe",
     );
+}
+
+/// Returns whether clients have begun extra requests that have not reached their deadline.
+fn has_recent_burst(run: &Assessment<'_>) -> bool {
+    let deadline = Bounds::default().deadline;
+    let mut lately =
+        run.session.newest_records().take_while(|record| run.ago(record.at) <= deadline);
+    lately.any(|record| {
+        matches!(record.what, EventKind::Client(ClientReport::Called { call, .. }) if call.serial >= CallId::SERIES)
+    })
 }
 
 /// Counts the orders that a loyal commander acknowledged long ago and that no other general obeyed.

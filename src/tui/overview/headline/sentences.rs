@@ -110,6 +110,10 @@ pub(super) fn client_impact(run: &Assessment<'_>) -> String {
             "A violation occurred earlier.".to_owned()
         }
         (Some(_), _) => "Service is back to normal.".to_owned(),
+        // The counts begin anew with each fault.
+        _ if requests.counts.total() == 0 && run.counts_since(Instant::ZERO).total() > 0 => {
+            String::new()
+        }
         _ if requests.counts.total() == 0 => "No request has finished yet.".to_owned(),
         (None, Some(slo)) => format!("Responses arrive within {}.", format_exact(slo)),
         (None, None) => "No request has failed.".to_owned(),
