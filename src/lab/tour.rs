@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::assessment::{AssessedFault, Assessment};
 use super::scenario::builtin;
-use super::walkthrough::Pattern;
+use super::walkthrough::{Assumed, Pattern};
 use super::{Change, RunCommand, Scenario, Session, parse, read_scenario};
 use crate::faults::{FaultSpec, Target};
 use crate::protocols;
@@ -21,6 +21,8 @@ pub(crate) struct Tour {
     protocol: String,
     /// The id of the property that a verdict names.
     pub guarantee: String,
+    /// What the protocol depends on. A verdict names the first assumption that a fault breaks.
+    pub assumes: Vec<Assumed>,
     /// The fault that the protocol is built for.
     pub within: Experiment,
     /// A fault outside its failure model.

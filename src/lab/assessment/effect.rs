@@ -28,7 +28,7 @@ pub(crate) enum FaultEffect {
 }
 
 /// Returns whether a fault can destroy or falsify state, rather than only lose or delay messages.
-pub(super) fn corrupts_state(spec: &FaultSpec) -> bool {
+pub(crate) fn corrupts_state(spec: &FaultSpec) -> bool {
     use FaultEffect as S;
     match spec {
         FaultSpec::CrashRecovery { disk, .. } => *disk == CrashDurability::Wiped,

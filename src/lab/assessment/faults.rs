@@ -1,8 +1,9 @@
 //! Each injected fault: its stage, its targets and who noticed it.
 
 use super::{FaultEffect, Noticed, Sign};
-use crate::faults::FaultSpec;
+use crate::faults::classes::byzantine::BYZANTINE;
 use crate::faults::classes::gray::GRAY;
+use crate::faults::{Effect, FaultSpec};
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, Instant};
@@ -73,6 +74,17 @@ impl AssessedFault {
 
     pub(crate) fn is_gray(&self) -> bool {
         crate::faults::class(&self.fault.spec).digit == GRAY.digit
+    }
+
+    pub(crate) fn is_byzantine(&self) -> bool {
+        crate::faults::class(&self.fault.spec).name == BYZANTINE.name
+    }
+
+    pub(crate) fn is_partition(&self) -> bool {
+        matches!(
+            self.fault.spec.inner(),
+            FaultSpec::Partition { .. } | FaultSpec::Correlated { effect: Effect::CutOff, .. }
+        )
     }
 
     /// Returns the most telling notice by a node: signed evidence, or else the first.

@@ -22,8 +22,8 @@ mod service_levels;
 mod state;
 
 pub(crate) use crate::lab::session::backlogs::BACKLOG_MIN;
-pub(crate) use cluster::{Cluster, leaders};
-pub(crate) use effect::FaultEffect;
+pub(crate) use cluster::{Cluster, Voting, leaders};
+pub(crate) use effect::{FaultEffect, corrupts_state};
 pub(crate) use errors::{Error, ErrorKind, Outage};
 pub(crate) use failures::{Failure, FailureKind};
 pub(crate) use faults::AssessedFault;
@@ -33,7 +33,7 @@ pub(crate) use grade::{Grade, Unobserved};
 pub(crate) use lanes::{Bar, Lane};
 pub(crate) use requests::{Requests, WAITING_MIN};
 pub(crate) use service_levels::Levels;
-pub(crate) use state::{State, Symptom};
+pub(crate) use state::{State, Symptom, TOLERATED_AFTER};
 
 pub(crate) use crate::lab::session::fault_log::Noticed;
 use crate::lab::session::request_log::Counts;

@@ -84,9 +84,9 @@ impl Session {
         self.journal().get(self.current_snapshot().driver.applied())
     }
 
-    /// Returns the latest input that has been applied.
-    pub(crate) fn last_input(&self) -> Option<&crate::sim::TimedInput> {
-        self.journal().get(self.current_snapshot().driver.applied().checked_sub(1)?)
+    /// Returns the inputs that have been applied so far.
+    pub(crate) fn past_inputs(&self) -> &[crate::sim::TimedInput] {
+        self.journal().get(..self.current_snapshot().driver.applied()).unwrap_or_default()
     }
 
     /// Returns whether nothing happens before the next input. Without one, whether nothing happens.

@@ -1,6 +1,7 @@
 //! What a key event says.
 
 use crate::lab::following::Topic;
+use crate::oracles::Finding;
 use crate::sim::names::Name;
 use crate::sim::{Address, DecisionKind, EventId, Instant, Span};
 
@@ -13,7 +14,66 @@ pub(crate) struct KeyEvent {
     pub who: Address,
     /// What the stage follows on the way to it.
     pub topic: Topic,
+    /// The sending of the topic's messages that the stage must not leave out.
+    pub shown: Vec<EventId>,
     pub fact: Fact,
+}
+
+/// Why the node that stood for election first did not become the next leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Defeat {
+    LogBehind,
+    SplitVote,
+    /// The winner stood in a higher term or ballot.
+    Outbid,
+    TooFewVotes,
+}
+
+/// What a fault does to a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Harm {
+    Dropped,
+    Partitioned,
+    ReceiverDown,
+    ReceiverPaused,
+    /// The time from its sending until its receiver handles it.
+    Late(Span),
+    Altered,
+    /// It contradicts what its sender has told another node, in the message that `sent` is the sending of.
+    Contradicts {
+        other: Address,
+        sent: EventId,
+    },
+}
+
+/// How a node comes back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Comeback {
+    Restart,
+    EmptyDisk,
+    Resumption,
+    Reconnection,
+    /// It has been reachable, but slow or lossy.
+    Repair,
+}
+
+/// What a node has to make up for when it comes back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Missed {
+    /// The log entries that others know to be committed, and it does not.
+    Commits {
+        first: u64,
+        last: u64,
+    },
+    /// The number of keys of which another replica has a newer version.
+    Keys(usize),
+    /// The primary's data has changed.
+    Data,
+    /// This participant does not know how a transaction has ended.
+    Outcome(Address),
+    /// The number of peers that suspect it.
+    Trust(usize),
+    Unknown,
 }
 
 /// What a node or client does. A list of voters or replicas includes the node itself, if it is one.
@@ -25,18 +85,107 @@ pub(crate) enum Fact {
         after: Span,
     },
 
+    Retries,
+    /// `without` has the fault's nodes, if none of them has taken part.
+    Served {
+        is_write: bool,
+        after: Span,
+        without: Vec<Address>,
+    },
+    Rejected,
+    Violates(Box<Finding>),
+
+    /// The fault hits a message, which `sent` is the sending of.
+    Hit {
+        sent: EventId,
+        from: Address,
+        to: Address,
+        harm: Harm,
+    },
+    WaitsForDisk,
+    DecidesAnyway {
+        without: Vec<Address>,
+    },
+    LosesResponse {
+        client: Address,
+    },
+    RecognisesDuplicate,
+    DelaysHeartbeat {
+        gap: Span,
+    },
+    Suspects {
+        member: Address,
+        is_running: bool,
+    },
+    TrustsAgain {
+        member: Address,
+    },
+    KeepsLeader {
+        leader: Address,
+    },
+    AnswersPing,
+    RaisesAlarm {
+        member: Address,
+    },
+    /// The nodes of a failure domain, such as `zone a`, lose power.
+    LosePower {
+        domain: String,
+        nodes: Vec<Address>,
+    },
+    SharesBug {
+        nodes: usize,
+    },
+    SeesThrough {
+        sender: Address,
+    },
+    KeepQuorum {
+        running: Vec<Address>,
+    },
+    CannotCommit {
+        client: Address,
+    },
+    LeadsBeside {
+        old: Address,
+    },
+    FillsQueue,
+
+    ComesBack {
+        how: Comeback,
+        missed: Missed,
+    },
+    /// `after` is the time since it came back.
+    MakesUp {
+        missed: Missed,
+        source: Address,
+        after: Span,
+    },
+    IsHeard {
+        by: Address,
+    },
+    EndsDoubt {
+        source: Address,
+        commits: bool,
+    },
+    Responds {
+        client: Address,
+    },
+
+    StartsView {
+        epoch: u64,
+    },
+    TakesTurn,
     MissesLeader {
         leader: Address,
     },
-    /// `is_rival` if another node stood for election first.
+    /// `loser` stood for election first. `after` is the time since the leader crashed, if it did.
     Elected {
-        is_rival: bool,
+        loser: Option<(Address, Defeat)>,
         epoch: u64,
-        after: Span,
+        after: Option<Span>,
         voters: Vec<Address>,
     },
     RecoversLog {
-        is_rival: bool,
+        loser: Option<(Address, Defeat)>,
         epoch: u64,
         promises: usize,
         last: u64,

@@ -1,64 +1,167 @@
-//! The two to four events that decide how a protocol fares under a fault.
+//! The story of a fault or a repair: the two to four events that decide it, and a verdict.
 //!
-//! Each of the `readers` looks for one `Pattern` in the trace of a run that has gone ahead. It
-//! returns nothing unless every event is there. `following` then plans shots around the events,
-//! `wording` words them, and `verdict` judges the outcome.
+//! The `readers` look for events in the trace of a run that has gone ahead: first for the `Pattern`
+//! of one of the protocol's experiments, and then for those of the fault's class. A reader returns
+//! nothing unless its events are there. `following` then plans shots around the events, `verdict`
+//! judges the outcome, and `wording` words both. A walkthrough without events still has a verdict.
 
-mod fact;
+mod assumption;
+pub(crate) mod fact;
 mod readers;
+mod requests;
 mod trace;
 mod verdict;
 pub(crate) mod wording;
 
+pub(crate) use assumption::{Assumed, Assumption};
 pub(crate) use fact::{Fact, KeyEvent};
 pub(crate) use readers::Pattern;
 pub(crate) use verdict::{Outcome, Verdict};
 
-use super::Session;
+use super::assessment::{FaultEffect, TOLERATED_AFTER};
 use super::text::fault_descriptions::lasts;
 use super::tour::{Experiment, Tour};
-use crate::sim::{FaultId, Instant, Span};
+use super::{Fault, Session};
+use crate::faults::{self, FaultSpec};
+use crate::sim::{Instant, Span};
 use trace::Trace;
 
 /// The time in which requests reach their deadline, and a stall is known to be one.
 pub(crate) const VERDICT_PERIOD: Span = Span::secs(3);
+/// The same in gossip and failure detectors, whose rounds take a second.
+pub(crate) const SLOW_VERDICT_PERIOD: Span = Span::secs(15);
 /// The time that a restarted node has to catch up.
 pub(crate) const CATCH_UP: Span = Span::secs(1);
+/// A leak is judged this long before it ends in a crash, which is no longer a gray failure.
+const LEAK_MARGIN: Span = Span::millis(500);
+
+/// The injection or the healing of a fault.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Occasion {
+    pub fault: Fault,
+    pub at: Instant,
+    pub is_repair: bool,
+}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Walkthrough {
-    /// The experiment whose pattern was found. The fault may be another.
-    pub experiment: &'static Experiment,
+    pub occasion: Occasion,
+    /// The experiment whose pattern was found, if any. The fault may be another.
+    pub experiment: Option<&'static Experiment>,
     pub events: Vec<KeyEvent>,
     pub verdict_at: Instant,
+    /// Whether the events lead to a violation.
     pub is_unsafe: bool,
 }
 
-impl Walkthrough {
-    /// Reads what `fault` has led to in `session`.
-    pub fn find(session: &Session, fault: FaultId) -> Option<Walkthrough> {
-        let (tour, trace) = (Tour::of(session)?, Trace::of(session, fault)?);
-        // How the protocol copes at first would mislead if a violation follows.
-        let coping = trace.violations().next().is_none().then_some(&tour.within);
-        let (experiment, mut events) = std::iter::once(&tour.beyond)
-            .chain(coping)
-            .filter(|it| it.pattern.follows(&trace.fault.fault.spec))
-            .find_map(|it| Some((it, it.pattern.read(&trace)?)))?;
-        // Each event needs some simulated time in which it is the latest.
-        let mut last = trace.fault.onset;
-        for event in &mut events {
-            event.at = event.at.max(last + Span(session.hop().0 / 10));
-            last = event.at;
-        }
-        let violation = verdict::violation(session, tour, &trace.fault);
-        let recovered = lasts(&trace.fault.fault.spec).map(|it| trace.fault.onset + it + CATCH_UP);
-        let settled = recovered.unwrap_or(last).max(trace.fault.fault.at + VERDICT_PERIOD);
-        let verdict_at = violation.map_or(settled, |it| it.at).max(last);
-        Some(Walkthrough { experiment, events, verdict_at, is_unsafe: violation.is_some() })
+impl Occasion {
+    /// Returns the time up to which events are looked for.
+    pub fn horizon(&self, session: &Session) -> Instant {
+        let is_slow = session.facts().acts_over_seconds;
+        let usual = if is_slow { Span::secs(7) } else { Span::millis(3_500) };
+        self.at + usual.max(self.course())
     }
 
-    /// Returns for how long after a fault its events are looked for.
-    pub fn horizon(session: &Session) -> Span {
-        if session.facts().acts_over_seconds { Span::secs(7) } else { Span::millis(3_500) }
+    /// Returns the time that the fault itself needs to run its course.
+    fn course(&self) -> Span {
+        match self.fault.spec {
+            _ if self.is_repair => Span::ZERO,
+            FaultSpec::Leak { latent, gray, .. } => {
+                Span((latent + gray).0.saturating_sub(LEAK_MARGIN.0))
+            }
+            ref spec => lasts(spec).map_or(Span::ZERO, |downtime| downtime + CATCH_UP),
+        }
     }
+}
+
+impl Walkthrough {
+    /// Creates a walkthrough that has only a verdict.
+    pub fn without_events(session: &Session, occasion: Occasion) -> Walkthrough {
+        let is_slow = session.facts().acts_over_seconds;
+        let period = if is_slow { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
+        let verdict_at = occasion.at + period.max(occasion.course());
+        Walkthrough { occasion, experiment: None, events: Vec::new(), verdict_at, is_unsafe: false }
+    }
+
+    /// Reads what the occasion has led to in `session`, which has gone ahead to its horizon.
+    pub fn find(session: &Session, occasion: Occasion) -> Walkthrough {
+        let mut walkthrough = Walkthrough::without_events(session, occasion);
+        if walkthrough.occasion.is_repair {
+            walkthrough.read_repair(session);
+        } else if let Some(tour) = Tour::of(session)
+            && let Some(trace) = Trace::of(session, walkthrough.occasion.fault.id)
+        {
+            walkthrough.read_fault(tour, &trace);
+        }
+        walkthrough
+    }
+
+    fn read_repair(&mut self, session: &Session) {
+        // One key may have healed several faults.
+        for (fault, _) in session.faults().iter().rev() {
+            if let Some((record, at)) = session.fault_history(fault.id).healed
+                && at == self.occasion.at
+                && let Some(trace) = Trace::of(session, fault.id)
+                && let Some(events) = readers::after_repair(&trace, record)
+            {
+                return self.schedule(events, at, session.hop());
+            }
+        }
+    }
+
+    fn read_fault(&mut self, tour: &'static Tour, trace: &Trace<'_>) {
+        let fault = &trace.fault;
+        if fault.activated.is_none() {
+            self.verdict_at = self.occasion.at + TOLERATED_AFTER + trace.session.hop();
+            return;
+        }
+        let violation = verdict::violation(trace.session, tour, fault);
+        let events = if let Some((experiment, events)) = read_experiment(tour, trace) {
+            self.experiment = Some(experiment);
+            // Its events settle the matter, even in a protocol that acts over seconds.
+            self.verdict_at = self.occasion.at + VERDICT_PERIOD;
+            events
+        } else {
+            readers::of_class(trace, violation).unwrap_or_default()
+        };
+        // Gossip is costly to simulate, and shows the harm of these faults as soon as other protocols.
+        if !trace.cluster.only_detects
+            && matches!(fault.effect, FaultEffect::NodesDown | FaultEffect::ExtraLoad)
+        {
+            self.verdict_at = self.occasion.at + VERDICT_PERIOD;
+        }
+        let settled = self.verdict_at.max(fault.onset + self.occasion.course());
+        self.verdict_at = violation.map_or(settled, |violation| violation.at);
+        self.is_unsafe = violation.is_some() && !events.is_empty();
+        self.schedule(events, fault.onset, trace.session.hop());
+    }
+
+    /// Gives each event some simulated time in which it is the latest.
+    fn schedule(&mut self, mut events: Vec<KeyEvent>, start: Instant, hop: Span) {
+        let mut last = start;
+        for event in &mut events {
+            event.at = event.at.max(last + Span(hop.0 / 10));
+            last = event.at;
+        }
+        self.verdict_at = self.verdict_at.max(last);
+        self.events = events;
+    }
+}
+
+/// Looks for the events of the protocol's own experiments.
+fn read_experiment(
+    tour: &'static Tour,
+    trace: &Trace<'_>,
+) -> Option<(&'static Experiment, Vec<KeyEvent>)> {
+    let spec = &trace.fault.fault.spec;
+    if let Some(events) = tour.beyond.pattern.read(trace) {
+        return Some((&tour.beyond, events));
+    }
+    // Another class has a story of its own. And how the protocol copes at first would mislead if a
+    // violation follows.
+    let is_same_class = faults::class(spec).name == faults::class(&tour.within.fault).name;
+    if !is_same_class || trace.violations().next().is_some() {
+        return None;
+    }
+    Some((&tour.within, tour.within.pattern.read(trace)?))
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::requests::Requests;
 use super::{Fact, KeyEvent};
 use crate::lab::Session;
 use crate::lab::assessment::{AssessedFault, Assessment, Cluster};
@@ -10,18 +11,21 @@ use crate::lab::trace_queries::topics;
 use crate::oracles::{Finding, Signal};
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::{
-    Address, ClientReport, DecisionKind, EventId, EventKind, FaultId, MessageSummary,
-    ProtocolEvent, Record,
+    Address, ClientReport, DecisionKind, EventId, EventKind, FaultId, Instant, MessageSummary,
+    ProcessState, ProtocolEvent, Record,
 };
 
 /// The number of records before the fault that are kept, for what was under way at the time.
 const EARLIER_RECORDS: u32 = 2_000;
+/// The most messages that are shown on the way to an event.
+const PROMPTS_MAX: usize = 3;
 
 pub(super) struct Trace<'a> {
     pub session: &'a Session,
     pub fault: AssessedFault,
     /// The cluster at the end of the trace.
     pub cluster: Cluster,
+    pub requests: Requests<'a>,
     records: Vec<&'a Record>,
 }
 
@@ -52,6 +56,10 @@ impl<'a> Message<'a> {
 
     pub fn facts(self) -> MessageFacts {
         MessageFacts::of(self.detail, None)
+    }
+
+    pub fn is_between_nodes(self) -> bool {
+        self.from.is_node() && self.to.is_node()
     }
 
     /// Returns the record of its sending.
@@ -138,8 +146,9 @@ impl<'a> Trace<'a> {
         let fault = run.faults.iter().find(|it| it.fault.id == id)?.clone();
         session.record(fault.injected)?;
         let ids = fault.injected.0.saturating_sub(EARLIER_RECORDS)..session.next_record().0;
-        let records = ids.filter_map(|id| session.record(EventId(id))).collect();
-        Some(Trace { session, fault, cluster: run.cluster, records })
+        let records: Vec<&Record> = ids.filter_map(|id| session.record(EventId(id))).collect();
+        let requests = Requests::of(&records);
+        Some(Trace { session, fault, cluster: run.cluster, requests, records })
     }
 
     /// Returns the records since the fault, with those shortly before it.
@@ -198,18 +207,68 @@ impl<'a> Trace<'a> {
             at: record.at,
             who: record.who?,
             topic: self.topic(record),
+            shown: Vec::new(),
             fact,
         })
+    }
+
+    /// Returns an event in the record of a message, which the stage then shows.
+    pub fn showing(&self, message: Message<'_>, fact: Fact) -> KeyEvent {
+        let Message { record, from, .. } = message;
+        KeyEvent {
+            record: record.id,
+            at: record.at,
+            who: from,
+            topic: topics::of(self.session, message.sent()),
+            shown: vec![message.sent()],
+            fact,
+        }
+    }
+
+    /// Returns an event for which the stage shows the last messages that led to it.
+    pub fn prompted(&self, record: &Record, fact: Fact) -> Option<KeyEvent> {
+        let mut event = self.event(record, fact)?;
+        let prompts = std::iter::successors(self.trigger(record), |message| {
+            self.trigger(self.session.record(message.sent())?)
+        });
+        event.shown = prompts.take(PROMPTS_MAX).map(Message::sent).collect();
+        if let Some(last) = event.shown.first() {
+            event.topic = topics::of(self.session, *last);
+        }
+        Some(event)
+    }
+
+    pub fn is_target(&self, node: Address) -> bool {
+        self.fault.targets.contains(&node)
+    }
+
+    /// Returns whether a record is that of a node which the fault has not hit.
+    pub fn is_at_peer(&self, record: &Record) -> bool {
+        record.who.is_some_and(|who| who.is_node() && !self.is_target(who))
+    }
+
+    /// Returns whether a node is neither crashed nor paused at a time.
+    pub fn is_running(&self, node: Address, at: Instant) -> bool {
+        let changes = self.session.lives().filter(|(time, who, _)| *who == node && *time <= at);
+        changes.last().is_none_or(|(_, _, state)| state == ProcessState::Up)
+    }
+
+    /// Returns the fault's nodes if no message of theirs arrives between two records.
+    pub fn silent_targets(&self, first: &Record, last: &Record) -> Vec<Address> {
+        let mut arrivals = self.all().after(first).up_to(last).arrived();
+        let is_heard =
+            arrivals.any(|message| self.is_target(message.from) && !self.is_target(message.to));
+        if is_heard { Vec::new() } else { distinct(self.fault.targets.iter().copied()) }
     }
 
     /// Finds the first request that a client gives up after a record, and how long that has waited.
     pub fn given_up(&self, after: &Record) -> Option<(&Record, Fact)> {
         self.all().after(after).iter().find_map(|record| {
-            let EventKind::Client(ClientReport::GaveUp { call, .. }) = record.what else { return None };
-            let is_start = |it: &&Record| {
-                matches!(it.what, EventKind::Client(ClientReport::Called { call: own, .. }) if Topic::from(own) == call.into())
+            let EventKind::Client(ClientReport::GaveUp { call, .. }) = record.what else {
+                return None;
             };
-            Some((record, Fact::GivesUp { after: record.at.since(self.all().iter().find(is_start)?.at) }))
+            let called = self.requests.get(call.into())?.called;
+            Some((record, Fact::GivesUp { after: record.at.since(called.at) }))
         })
     }
 }

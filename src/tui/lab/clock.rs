@@ -1,4 +1,4 @@
-//! Who controls the clock, and one tick of playback under that owner.
+//! The owner of the clock, and one tick of playback under that owner.
 
 use super::{Lab, auto_speed};
 use crate::sim::Instant;

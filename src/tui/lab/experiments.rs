@@ -8,9 +8,10 @@ use crate::lab::text::fault_descriptions::lasts;
 use crate::lab::tour::{self, Comparison, Experiment, Tour};
 use crate::lab::walkthrough::wording::verdict;
 use crate::lab::walkthrough::{VERDICT_PERIOD, Verdict};
-use crate::lab::{Fault, RunCommand};
+use crate::lab::{Fault, Origin, RunCommand};
 use crate::sim::Instant;
 use crate::tui::overview;
+use crate::tui::overview::focus::Stage;
 use crate::tui::overview::footer::next_step_hint::TourStep;
 use crate::tui::views::view_inputs::Selection;
 
@@ -145,16 +146,29 @@ impl Lab {
         let experiments = || self.tour().into_iter().flat_map(Tour::experiments);
         let experiment =
             latest.and_then(|fault| experiments().find(|it| self.counts_as(run, fault, it)));
-        if self.pacing.narrator.is_searching() && self.running
-            || told.is_some_and(|it| !it.has_verdict())
+        let is_told = self.pacing.narrator.is_searching() && self.running
+            || told.is_some_and(|told| matches!(told.stage, Stage::Events(_)));
+        let repaired = self.pacing.narrator.repaired();
+        // The next experiment does not wait for the whole story of a repair.
+        if let Some(fault) = repaired
+            && is_told
+            && experiment.is_none()
         {
+            return Some(TourStep::WatchRepair(fault));
+        }
+        let has_shown = told.is_some_and(|told| told.walkthrough.experiment.is_some());
+        // A stale leader has a question of its own, for a pause and for after the verdict.
+        let has_question =
+            experiment.is_none() && run.stale_leader_finding().is_some() && self.chains.is_empty();
+        if is_told && repaired.is_none() && (self.running || !has_question) {
             // A question may name the experiment's own target.
             return Some(TourStep::Watch(
                 latest.and_then(|fault| experiment.filter(|it| it.matches(run, fault))),
             ));
         }
-        if let Some(comparison) =
-            self.comparison(run).filter(|_| !self.tour_progress.has_compared && told.is_some())
+        if let Some(comparison) = self.comparison(run)
+            && !self.tour_progress.has_compared
+            && has_shown
         {
             return Some(TourStep::Compare(comparison));
         }
@@ -165,7 +179,9 @@ impl Lab {
         });
         match (run.active_fault(), self.untried_experiment(run)) {
             (Some(fault), _) => {
-                experiment.filter(|_| !fault.is_armed && told.is_some()).map(|_| TourStep::Heal)
+                let has_story = told.is_some_and(|told| !told.walkthrough.events.is_empty());
+                let is_own = fault.fault.origin == Origin::Hand && !fault.is_armed;
+                (has_story && is_own && !has_question).then_some(TourStep::Heal)
             }
             (None, None) => experiment.map(|_| TourStep::Done),
             // The harm of a fault of the user's own comes first.

@@ -1,4 +1,4 @@
-//! Looks for a walkthrough after each fault, and plays it in place of the follower's own shots.
+//! Looks for a walkthrough after each fault or repair, and plays it in place of the follower's own shots.
 //!
 //! What is told depends on the clock, so a rewound or replayed run tells the same. All real times
 //! are in microseconds.
@@ -6,11 +6,11 @@
 use super::Lab;
 use super::follower::READING_US;
 use crate::causes::attribution::{Blame, Blames};
+use crate::lab::Origin;
 use crate::lab::following::{Forecast, Shot};
 use crate::lab::tour::Tour;
-use crate::lab::walkthrough::Walkthrough;
-use crate::lab::{Fault, Origin};
-use crate::sim::{Input, Instant, Span};
+use crate::lab::walkthrough::{Occasion, Walkthrough};
+use crate::sim::{FaultId, Input, Instant, Span};
 use crate::tui::overview::focus::{Narration, Stage};
 
 /// The time for the last event's sentence, and then for the way to the verdict.
@@ -21,15 +21,26 @@ const VERDICT_US: u64 = 6_000_000;
 /// The most steps that are simulated for one search.
 const STEPS_MAX: u64 = 50_000;
 
+/// The latest fault or repair of a run.
+#[derive(Debug, PartialEq)]
+struct Latest {
+    occasion: Occasion,
+    branch: String,
+    /// Whether a setting has been changed since, which would change the events too.
+    is_overtaken: bool,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Narrator {
-    /// The fault that was last looked into, and the branch that it is on.
-    examined: Option<(Fault, String)>,
+    /// What was last looked into.
+    examined: Option<Latest>,
+    /// Whether it was too late then to look for events.
+    was_late: bool,
     /// The run that is going ahead, and the time that it has to reach.
     search: Option<(Forecast, Instant)>,
     shots: Vec<Shot>,
     pub narration: Option<Narration>,
-    /// The time for which the latest event or the verdict has been shown.
+    /// The time for which the fault itself, the latest event or the verdict has been shown.
     shown_us: u64,
 }
 
@@ -38,18 +49,36 @@ impl Narrator {
         self.search.is_some()
     }
 
+    /// Returns the fault whose repair is the subject, if a repair is.
+    pub fn repaired(&self) -> Option<FaultId> {
+        let occasion = &self.examined.as_ref()?.occasion;
+        occasion.is_repair.then_some(occasion.fault.id)
+    }
+
+    fn begin(&mut self, walkthrough: Walkthrough, now: Instant) {
+        self.narration = Some(Narration { walkthrough, stage: Stage::Waiting });
+        self.search = None;
+        self.jump_to(now);
+    }
+
     /// Shows what is due at once, because the user has moved through time.
     pub fn jump_to(&mut self, now: Instant) {
         let Some(Narration { walkthrough, stage }) = &mut self.narration else { return };
         let due = walkthrough.events.partition_point(|it| it.at <= now);
-        *stage = if now > walkthrough.verdict_at { Stage::Past } else { Stage::Events(due) };
+        *stage = if now > walkthrough.verdict_at {
+            Stage::Past
+        } else if walkthrough.events.is_empty() {
+            Stage::Waiting
+        } else {
+            Stage::Events(due)
+        };
         self.shown_us = 0;
     }
 
     /// Goes on to the next sentence if its time has come. Returns whether it has.
     pub fn advance(&mut self, now: Instant, real_us: u64) -> bool {
-        let Some(Narration { walkthrough, stage }) = &mut self.narration else { return false };
         self.shown_us += real_us;
+        let Some(Narration { walkthrough, stage }) = &mut self.narration else { return false };
         *stage = match *stage {
             Stage::Events(told) => match walkthrough.events.get(told) {
                 Some(next) if next.at <= now && self.shown_us >= READING_US => {
@@ -60,6 +89,7 @@ impl Narrator {
                 }
                 _ => return false,
             },
+            Stage::Waiting if walkthrough.verdict_at <= now => Stage::Past,
             Stage::Verdict if self.shown_us >= VERDICT_US => Stage::Past,
             _ => return false,
         };
@@ -69,41 +99,69 @@ impl Narrator {
 }
 
 impl Lab {
-    /// Returns the latest fault, if nothing has been done since and a walkthrough may follow it.
-    fn fault_to_narrate(&self) -> Option<&Fault> {
-        let Input::Inject(id, _) = self.session.last_input()?.input else { return None };
-        let (tour, (fault, _)) =
-            (Tour::of(&self.session)?, self.faults.iter().find(|it| it.0.id == id)?);
+    /// Returns the latest fault or repair, if a walkthrough may follow it.
+    fn latest(&self) -> Option<Latest> {
+        let tour = Tour::of(&self.session)?;
+        let mut inputs = self.session.past_inputs().iter().rev().enumerate();
+        let (later_inputs, at, id, is_repair) =
+            inputs.find_map(|(later, timed)| match timed.input {
+                Input::Inject(id, _) => Some((later, timed.at, id, false)),
+                Input::Heal(id) => Some((later, timed.at, id, true)),
+                Input::Set { .. } => None,
+            })?;
+        let (fault, _) = self.faults.iter().find(|(fault, _)| fault.id == id)?;
         // A scenario with other settings has a point of its own, and a recording has little time.
         let is_plain = fault.origin == Origin::Hand || tour.has_default_settings(&self.session);
         let has_time = self.limits.end.is_none() || self.session.journal().len() == 1;
-        let has_pattern = tour.experiments().iter().any(|it| it.pattern.follows(&fault.spec));
-        (is_plain && has_time && has_pattern).then_some(fault)
+        if !is_plain || !has_time {
+            return None;
+        }
+        Some(Latest {
+            occasion: Occasion { fault: fault.clone(), at, is_repair },
+            branch: self.session.branch().to_owned(),
+            is_overtaken: later_inputs > 0,
+        })
     }
 
-    /// Drops the walkthrough of an earlier fault, and begins the search for that of a new one.
+    /// Drops the walkthrough of an earlier occasion, and begins the search for that of a new one.
     pub(super) fn check_narration(&mut self) {
-        let current =
-            self.fault_to_narrate().map(|it| (it.clone(), self.session.branch().to_owned()));
-        if current == self.pacing.narrator.examined {
+        let latest = self.latest();
+        let now = self.session.clock();
+        let is_late = latest.as_ref().is_some_and(|latest| {
+            latest.is_overtaken || now > latest.occasion.horizon(&self.session)
+        });
+        let narrator = &self.pacing.narrator;
+        // After a rewind, there is time for the events that it was too late for.
+        if latest == narrator.examined && (is_late || !narrator.was_late) {
             return;
         }
         self.pacing.narrator = Narrator::default();
-        let Some((fault, _)) = current.as_ref().filter(|_| self.follows_topic()) else { return };
-        let horizon = fault.at + Walkthrough::horizon(&self.session);
-        if self.session.clock() <= horizon {
-            let input = self.session.next_input().map(|it| Instant(it.at.0.saturating_sub(1)));
-            let forecast =
-                Forecast::since(&self.session, self.session.fault_history(fault.id).injected);
-            self.pacing.narrator.search =
-                Some((forecast, input.map_or(horizon, |at| at.min(horizon))));
-            self.pacing.narrator.examined = current;
+        if !self.follows_topic() {
+            return;
         }
+        let Some(latest) = latest else { return };
+        let occasion = &latest.occasion;
+        let narrator = &mut self.pacing.narrator;
+        if is_late {
+            narrator.begin(Walkthrough::without_events(&self.session, occasion.clone()), now);
+        } else {
+            let history = self.session.fault_history(occasion.fault.id);
+            let first = match history.healed {
+                Some((record, _)) if occasion.is_repair => record,
+                _ => history.injected,
+            };
+            let horizon = occasion.horizon(&self.session);
+            let input = self.session.next_input().map(|next| Instant(next.at.0.saturating_sub(1)));
+            let end = input.map_or(horizon, |at| at.min(horizon));
+            narrator.search = Some((Forecast::since(&self.session, first), end));
+        }
+        narrator.was_late = is_late;
+        narrator.examined = Some(latest);
     }
 
     pub(super) fn search_walkthrough(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         let narrator = &mut self.pacing.narrator;
-        let (Some((forecast, end)), Some((fault, _))) = (&mut narrator.search, &narrator.examined)
+        let (Some((forecast, end)), Some(latest)) = (&mut narrator.search, &narrator.examined)
         else {
             return;
         };
@@ -114,24 +172,30 @@ impl Lab {
                 return;
             }
         }
-        if let Some((walkthrough, shots)) = forecast.walkthrough(fault.id, fault.at) {
-            self.tour_progress.shown.push((fault.clone(), walkthrough.experiment));
-            narrator.narration = Some(Narration { walkthrough, stage: Stage::Events(0) });
-            narrator.shots = shots;
-            narrator.jump_to(self.session.clock());
+        let waited_us = narrator.shown_us;
+        let (walkthrough, shots) = forecast.walkthrough(latest.occasion.clone(), waited_us);
+        if let Some(experiment) = walkthrough.experiment {
+            self.tour_progress.shown.push((latest.occasion.fault.clone(), experiment));
         }
-        narrator.search = None;
+        if !shots.is_empty() {
+            // The usual headline would stay until the first event, when it is long out of date.
+            self.pacing.follower.focus.headline = None;
+        }
+        narrator.shots = shots;
+        narrator.begin(walkthrough, self.session.clock());
+        narrator.shown_us = waited_us;
     }
 
     /// Returns the marks of the faults. A walkthrough's fault is not cleared before its verdict,
     /// because the harm may be yet to come.
     pub(super) fn blames(&self) -> Blames {
         let mut blames = self.attribution.blames();
-        if let (Some(told), Some((fault, _))) =
-            (&self.pacing.narrator.narration, &self.pacing.narrator.examined)
-            && !told.has_verdict()
+        if let Some(told) = &self.pacing.narrator.narration
+            && matches!(told.stage, Stage::Events(_))
+            && !told.walkthrough.occasion.is_repair
         {
-            blames.retain(|id, blame| *id != fault.id || matches!(blame, Blame::Caused(_)));
+            let fault = told.walkthrough.occasion.fault.id;
+            blames.retain(|id, blame| *id != fault || matches!(blame, Blame::Caused(_)));
         }
         blames
     }
@@ -139,14 +203,14 @@ impl Lab {
     /// Returns whether a walkthrough needs the clock.
     pub(super) fn is_narrating(&self) -> bool {
         let narrator = &self.pacing.narrator;
-        let Some(Narration { walkthrough, stage }) = &narrator.narration else {
+        let Some(narration) = &narrator.narration else {
             return narrator.is_searching();
         };
         // A transaction that has ended in two ways stays on the stage.
         let is_pinned = self.session.facts().runs_transactions
-            && walkthrough.is_unsafe
+            && narration.walkthrough.is_unsafe
             && self.session.next_input().is_none();
-        *stage != Stage::Past || is_pinned
+        narration.has_stage() || is_pinned
     }
 
     /// Returns the time to which this tick of the walkthrough plays.
@@ -160,12 +224,20 @@ impl Lab {
         let (stage, verdict_at, last) =
             (*stage, walkthrough.verdict_at, self.pacing.narrator.shots.last()?);
         // Participants remember how a transaction ended, so its picture never goes out of date.
-        let is_lasting = self.session.facts().runs_transactions;
+        let is_lasting = self.session.facts().runs_transactions
+            && (walkthrough.experiment.is_some() || walkthrough.is_unsafe);
         let shot = self.pacing.narrator.shots.iter().find(|it| now < it.ends);
         let is_read = stage == Stage::Events(walkthrough.events.len())
             && self.pacing.narrator.shown_us >= LAST_EVENT_US;
         if shot.is_none() && is_read && now < verdict_at {
             let rest = verdict_at.since(last.ends);
+            // Such a shot would still list its messages beneath the verdict, seconds later.
+            if !last.topic().is_passing()
+                && !last.topic().is_news()
+                && walkthrough.experiment.is_none()
+            {
+                self.pacing.follower.focus.shot = None;
+            }
             if !is_lasting {
                 self.leave_shots();
             }

@@ -11,7 +11,7 @@ use super::follower::{Limits, READING_US};
 use super::playback_speed::TICK_MAX_US;
 use crate::lab::MilestoneEvent;
 use crate::lab::assessment::{Assessment, State};
-use crate::lab::walkthrough::{CATCH_UP, VERDICT_PERIOD};
+use crate::lab::walkthrough::{CATCH_UP, SLOW_VERDICT_PERIOD, VERDICT_PERIOD};
 use crate::sim::{EventId, EventKind, Input, Instant, Span};
 use crate::tui::overview::cluster::playback::CROSSING_US;
 use crate::tui::overview::focus::Narration;
@@ -28,9 +28,6 @@ const SHOTS_MAX_US: u64 = 12_300_000;
 const LATE_DEADLINE_US: u64 = 14_800_000 - READING_US;
 /// The time for which the clock hurries, if the deadline allows.
 const HURRY_US: u64 = DEADLINE_US - WATCHED_US;
-
-/// The time in which a fault shows its effect in gossip and failure detectors, whose rounds take a second.
-const SLOW_VERDICT_PERIOD: Span = Span::secs(15);
 
 /// The longest that a recovery is awaited.
 const RECOVERY_MAX: Span = Span::secs(30);
@@ -82,7 +79,8 @@ fn verdict(lab: &Lab, at: Instant) -> Instant {
         }
         _ => None,
     });
-    let verdict = ends.fold(at + period, Instant::max);
+    let told = lab.pacing.narrator.narration.as_ref().map(|told| told.walkthrough.verdict_at);
+    let verdict = ends.chain(told).fold(at + period, Instant::max);
     let is_recovering = || {
         let state = Assessment::with_scene(&lab.session, &lab.scene).state;
         matches!(

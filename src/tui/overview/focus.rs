@@ -39,6 +39,8 @@ pub(crate) struct Narration {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
+    /// There are no events to tell, so the lab follows its usual topics until the verdict is due.
+    Waiting,
     /// This many events have been told.
     Events(usize),
     Verdict,
@@ -48,7 +50,12 @@ pub(crate) enum Stage {
 
 impl Narration {
     pub const fn has_verdict(&self) -> bool {
-        !matches!(self.stage, Stage::Events(_))
+        matches!(self.stage, Stage::Verdict | Stage::Past)
+    }
+
+    /// Returns whether the stage shows the walkthrough, and not a topic of the follower's choice.
+    pub const fn has_stage(&self) -> bool {
+        matches!(self.stage, Stage::Events(_) | Stage::Verdict)
     }
 }
 

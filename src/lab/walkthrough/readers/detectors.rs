@@ -1,6 +1,8 @@
 //! Failure detectors: what the others come to believe about one member.
 
-use super::Events;
+use std::collections::BTreeSet;
+
+use super::{Events, hits};
 use crate::lab::following::Topic;
 use crate::lab::walkthrough::trace::{Records, Trace, distinct};
 use crate::lab::walkthrough::{Fact, KeyEvent};
@@ -120,4 +122,70 @@ pub(super) fn blind_spot(trace: &Trace<'_>) -> Events {
         trace.event(heartbeat.record, Fact::HearsHeartbeat { member })?.about(topic),
         trace.event(gave_up, Fact::GivesUpUnnoticed { member })?.about(topic),
     ])
+}
+
+/// The fault hits a member's messages, and a peer suspects it. The suspicion may end, either way.
+pub(super) fn suspected(trace: &Trace<'_>) -> Events {
+    if !trace.cluster.only_detects {
+        return None;
+    }
+    let (first, member) = trace.since_fault().notes().find_map(|(record, note)| match *note {
+        P::Suspects(member) if trace.is_target(member) && trace.is_at_peer(record) => {
+            Some((record, member))
+        }
+        _ => None,
+    })?;
+    let is_running = trace.is_running(member, first.at);
+    let suspects = trace.event(first, Fact::Suspects { member, is_running })?;
+    let mut events = Vec::from_iter(hits::before(trace, &suspects));
+    events.push(suspects);
+    let burial = D::timeout(Awaited::Refutation, member);
+    let mut later = trace.all().after(first).decisions();
+    if let Some((record, _)) = later.find(|(_, decision)| *decision == burial) {
+        events.extend(trace.event(record, Fact::Decision(burial)));
+    } else if let Some(record) = trusted_again(trace, member, first) {
+        events.extend(trace.event(record, Fact::TrustsAgain { member }));
+    }
+    about(member, events)
+}
+
+/// Follows who suspects a member, and returns the first record after `start` in which none does.
+pub(super) fn trusted_again<'a>(
+    trace: &'a Trace<'_>,
+    member: Address,
+    start: &Record,
+) -> Option<&'a Record> {
+    let mut doubters = doubters(trace, member, start);
+    for (record, note) in trace.all().after(start).notes() {
+        if note_belief(&mut doubters, member, record, note) && doubters.is_empty() {
+            return Some(record);
+        }
+    }
+    None
+}
+
+/// Returns the running peers that suspect a member at a record, or have declared it dead.
+pub(super) fn doubters(trace: &Trace<'_>, member: Address, end: &Record) -> BTreeSet<Address> {
+    let mut doubters = BTreeSet::new();
+    for (record, note) in trace.all().up_to(end).notes() {
+        note_belief(&mut doubters, member, record, note);
+    }
+    doubters.retain(|peer| trace.is_running(*peer, end.at));
+    doubters
+}
+
+/// Returns whether the record has changed who doubts the member.
+fn note_belief(
+    doubters: &mut BTreeSet<Address>,
+    member: Address,
+    record: &Record,
+    note: &P,
+) -> bool {
+    match (note, record.who) {
+        (P::Suspects(node) | P::Buries(node), Some(peer)) if *node == member => {
+            doubters.insert(peer)
+        }
+        (P::Trusts(node), Some(peer)) if *node == member => doubters.remove(&peer),
+        _ => false,
+    }
 }

@@ -1,12 +1,23 @@
 //! The patterns of events that can be told. Each is described at the function that finds it.
+//!
+//! A `Pattern` belongs to a protocol's experiment. `classes` puts the story of any other fault
+//! together from the readers that know no protocol.
 
 mod byzantine;
+mod classes;
+mod clients;
 mod detectors;
+mod failover;
 mod gossip;
+mod hits;
 mod leaders;
+mod quorum;
+mod recovery;
 mod registers;
 mod transactions;
 
+pub(super) use classes::of_class;
+pub(super) use recovery::after_repair;
 use serde::Deserialize;
 
 use super::KeyEvent;
@@ -16,6 +27,8 @@ use crate::lab::assessment::FaultEffect;
 
 /// The most candidates that a reader examines, if each costs it a pass over the trace.
 const CANDIDATES_MAX: usize = 12;
+/// The most events of one story.
+const EVENTS_MAX: usize = 4;
 
 type Events = Option<Vec<KeyEvent>>;
 
@@ -55,8 +68,8 @@ impl Pattern {
         const CRASH: &[E] = &[E::NodesDown];
         const LIE: &[E] = &[E::ConflictingMessages, E::FalseMessages];
         match self {
-            Pattern::Failover => (CRASH, leaders::failover),
-            Pattern::LostQuorum => (CRASH, leaders::lost_quorum),
+            Pattern::Failover => (CRASH, failover::failover),
+            Pattern::LostQuorum => (CRASH, quorum::lost_quorum),
             Pattern::ForkedLog => (LIE, leaders::forked_log),
             Pattern::Fencing => (&[E::DelayedMessages, E::Paused], leaders::fencing),
             Pattern::LostLease => (CRASH, leaders::lost_lease),
@@ -91,6 +104,9 @@ impl Pattern {
     }
 
     pub(super) fn read(self, trace: &Trace<'_>) -> Events {
+        if !self.follows(&trace.fault.fault.spec) {
+            return None;
+        }
         (self.definition().1)(trace)
     }
 }

@@ -21,7 +21,7 @@ const SECOND: usize = 10;
 const USUAL: (u16, u16) = (120, 36);
 
 impl Run<'_> {
-    fn play_frame(&mut self) {
+    pub(super) fn play_frame(&mut self) {
         let lab = self.lab();
         (lab.running, lab.limits.attribution_events) = (true, 0);
         lab.tick(FRAME_US, &mut || false);
@@ -239,7 +239,9 @@ fn a_timeout_is_seen_to_run_out_and_the_election_takes_four_seconds() {
         assert!(bars[0] >= bars[bars.len() - 1] + 4, "{context}");
         assert!((elected - expired).abs_diff(4 * SECOND) <= 3, "{context}");
         // A walkthrough goes on to the first commit, whose sentence stays for longer.
-        let commit = film.iter().position(|it| it.contains("commits a request"));
+        let commit = film.iter().position(|frame| {
+            frame.contains("commits a request") || frame.contains("completes a write")
+        });
         let (last, seconds) = commit.map_or((elected, 1), |frame| (frame, 2));
         assert!(
             (seconds * SECOND..=(seconds + 1) * SECOND).contains(&(hurried - last)),
@@ -301,14 +303,13 @@ fn a_paused_transaction_has_no_commit_before_its_votes() {
 
 #[test]
 #[ignore = "slow"]
-fn a_violation_is_followed_and_later_dated() {
+fn a_violation_is_told_and_later_dated() {
     let mut tally = Tally::default();
-    // In Raft, this fault has a walkthrough.
     let mut run = Run::open("multi-paxos-steady", 1, &mut tally);
     run.press("6e");
     let film = run.film(15, (80, 24));
     assert!(
-        film[..9 * SECOND].iter().any(|it| it.contains("violated a guarantee")),
+        film[..9 * SECOND].iter().any(|it| it.contains("have conflicting entries")),
         "{}",
         film[60]
     );
@@ -393,22 +394,6 @@ fn outcome_senders(run: &mut Run<'_>, seconds: usize) -> BTreeSet<Address> {
         }));
     }
     senders
-}
-
-#[test]
-#[ignore = "slow"]
-fn the_headline_names_the_restarted_coordinator_as_what_ends_the_doubt() {
-    let mut tally = Tally::default();
-    for seed in 1..=6 {
-        let mut run = Run::open("two-phase-commit-steady", seed, &mut tally);
-        for _experiment in 0..2 {
-            run.press("n");
-            outcome_senders(&mut run, 25);
-        }
-        run.press("0");
-        let senders = outcome_senders(&mut run, 15);
-        assert!(senders.contains(&Address::Node(1)), "{}: {senders:?}", run.name);
-    }
 }
 
 #[test]

@@ -12,6 +12,7 @@ mod manual;
 mod moments;
 mod routes;
 mod stage;
+mod stories;
 mod tour_tests;
 mod waiting;
 mod witness;

@@ -1,6 +1,7 @@
 //! Follows the hints by keys, as a user would, and holds what the headline tells to the raw trace.
 
 use super::stage::Screen;
+use super::witness::Witness;
 use super::{Run, SCENARIOS, Tally};
 use crate::lab::scenario::builtin;
 use crate::lab::tour::Tour;
@@ -103,11 +104,12 @@ impl Proof {
 
 impl<'a> Run<'a> {
     /// Opens a scenario at its start, as the command line does.
-    fn fresh(name: &str, seed: u64, tally: &'a mut Tally) -> Run<'a> {
+    pub(super) fn fresh(name: &str, seed: u64, tally: &'a mut Tally) -> Run<'a> {
         let mut run = Run::open("swim-steady", seed, tally);
         let scenario = read_scenario(name, builtin::find(name).expect("built in")).expect("valid");
         *run.lab() = Lab::new(Session::new(scenario, seed), name.to_owned());
         run.lab().skip_to_first_response();
+        run.witness = Witness::new(run.lab().session());
         run.name = format!("{name} seed {seed}");
         run
     }
@@ -175,7 +177,13 @@ impl<'a> Run<'a> {
         assert!(proof.is_in(self.lab().session(), first, &told.concat()), "{context}");
         assert!(headline.contains(verdict), "{context}");
         let principle = self.summary(|it| {
-            it.narration.expect("it is told").walkthrough.experiment.principle.clone()
+            it.narration
+                .expect("it is told")
+                .walkthrough
+                .experiment
+                .expect("its own")
+                .principle
+                .clone()
         });
         for size in [SMALL, (100, 30), (120, 36), (200, 60)] {
             let text = Screen::of(self, size).text();
@@ -303,7 +311,10 @@ fn what_a_setting_prevents_is_not_told() {
         let fault = if on { &tour.beyond } else { &tour.within }.fault.clone();
         run.lab().apply(RunCommand::Inject { fault, heal_after: None });
         run.press(" ");
-        assert_eq!(run.listen(|_, _| ()), [""; 0], "{name}");
+        run.wait(1);
+        let told =
+            run.summary(|summary| summary.narration.expect("a verdict").walkthrough.experiment);
+        assert_eq!(told, None, "{name}");
     }
 }
 

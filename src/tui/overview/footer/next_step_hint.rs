@@ -8,6 +8,7 @@ use crate::tui::input::{command::Command, keymap::Keymap};
 use crate::lab::assessment::{AssessedFault, State};
 use crate::lab::text::statements::stale_leader_question;
 use crate::oracles::Subject;
+use crate::sim::FaultId;
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::overview::summary::RunSummary;
@@ -56,6 +57,8 @@ pub(crate) enum TourStep {
     Begin(&'static Experiment),
     /// A walkthrough has not come to its verdict. Its fault need not be an experiment's.
     Watch(Option<&'static Experiment>),
+    /// The same after the repair of a fault of the user's own choice.
+    WatchRepair(FaultId),
     Heal,
     Recover,
     Compare(&'static Comparison),
@@ -80,8 +83,11 @@ pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Ke
             let (class, variant) = (faults::class(&fault.spec), fault.spec.title());
             let variant =
                 if class.variants.len() > 1 { format!(" ({variant})") } else { String::new() };
-            let question = experiment.map_or("", |it| &it.question);
+            let question = experiment.map_or("Is it tolerated?", |own| &own.question);
             (String::new(), format!("{}: {}{variant}. {question}", fault.id, class.title()))
+        }
+        (Some(TourStep::WatchRepair(fault)), _) => {
+            (String::new(), format!("{fault} is healed. Does the cluster recover?"))
         }
         (Some(TourStep::Heal), Some(it)) if summary.selected_faults == [it.fault.id] => {
             let why = keymap.key(Action::Why);

@@ -1,16 +1,17 @@
 //! The headline's sentence about the topic that the lab follows.
 
-use super::sentence;
+use super::{Headline, sentence};
 use crate::lab::Session;
 use crate::lab::following::{Report, Topic, Turn};
 use crate::lab::session::diagram::{Body, Tone};
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::trace_queries::topics;
 use crate::oracles::Finding;
-use crate::sim::event_and_timer_text::timer_title;
+use crate::sim::event_and_timer_text::{short_serial, timer_title};
 use crate::sim::{Op, Outcome, ProcessState};
-use crate::tui::overview::focus::Stage;
+use crate::tui::overview::focus::Narration;
 use crate::tui::overview::summary::RunSummary;
+use crate::tui::widgets::theme::StyleRole;
 
 const NAMES_MAX: usize = 4;
 
@@ -19,7 +20,7 @@ fn name(session: &Session, topic: Topic, op: Option<Op>) -> String {
     match (topic, op) {
         (Topic::Request(client, _), Some(Op::Read { key })) => format!("{client}'s read of k{key}"),
         (Topic::Request(client, serial), _) if session.facts().runs_transactions => {
-            format!("transaction {serial} of {client}")
+            format!("transaction {} of {client}", short_serial(serial))
         }
         (Topic::Request(client, _), Some(op)) => format!("{client}'s write to k{}", op.key()),
         (Topic::Request(client, _), None) => format!("a request of {client}"),
@@ -56,14 +57,27 @@ pub(super) fn is_of_other_member(summary: &RunSummary<'_>, finding: &Finding) ->
     !finding.is_safety() && matches!(topic, Topic::Member(other) if other != followed)
 }
 
+/// Returns whether a turn is a success, which would seem to deny the failure that is told above it.
+fn belies_headline(summary: &RunSummary<'_>, turn: Turn) -> bool {
+    let is_success = matches!(
+        turn,
+        Turn::Returns(Outcome::Read(_) | Outcome::Written) | Turn::Concludes { commits: true }
+    );
+    // The headline may lag behind the run.
+    is_success
+        && (summary.assessment.failure().is_some_and(|failure| !failure.is_over)
+            || Headline::shown(summary).ink == StyleRole::Failure)
+}
+
 /// Names the topic, and then tells each of its turns.
 pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
-    if summary.narration.is_some_and(|it| it.stage != Stage::Past) {
+    if summary.narration.is_some_and(Narration::has_stage) {
         return None;
     }
     let (shot, run) = (summary.shot()?, summary.moment);
     let (topic, name) = (shot.topic(), name(run.session, shot.topic(), shot.op));
-    let Some(Report { turn, who, told_by, .. }) = summary.focus?.report() else {
+    let report = summary.focus?.report().filter(|report| !belies_headline(summary, report.turn));
+    let Some(Report { turn, who, told_by, .. }) = report else {
         return Some(match shot.timeouts.first().filter(|_| topic == Topic::Election) {
             Some(it) => format!("The {} is running out at {}.", timer_title(it.timer), it.node),
             None => format!("Following {name}."),

@@ -1,10 +1,9 @@
 //! The headline while a walkthrough is told: its latest event, and in the end its verdict.
 
-use super::sentences::latest_fault;
 use super::{Headline, dated, sentence};
-use crate::lab::assessment::{State, properties};
+use crate::faults;
+use crate::lab::assessment::{AssessedFault, Assessment, State, properties};
 use crate::lab::text::fault_descriptions;
-use crate::lab::tour::Tour;
 use crate::lab::walkthrough::{Outcome, Verdict, Walkthrough, wording};
 use crate::tui::overview::focus::{Narration, Stage};
 use crate::tui::overview::summary::RunSummary;
@@ -22,6 +21,7 @@ fn events(summary: &RunSummary<'_>, walkthrough: &Walkthrough, count: usize) -> 
 pub(in crate::tui) fn earlier(summary: &RunSummary<'_>) -> Option<Vec<String>> {
     let Narration { walkthrough, stage } = summary.narration?;
     Some(match *stage {
+        Stage::Waiting => return None,
         Stage::Events(told) => events(summary, walkthrough, told.saturating_sub(1)),
         Stage::Verdict => events(summary, walkthrough, walkthrough.events.len()),
         Stage::Past => Vec::new(),
@@ -40,38 +40,97 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
     {
         own.text.clone_into(&mut headline.word);
     }
-    if let Stage::Events(told) = *stage {
-        let latest = events(summary, walkthrough, told).pop().or_else(|| latest_fault(summary))?;
-        headline.says = [latest, String::new()];
-        // These words would be taken for the verdict, or come and go with single requests.
-        let is_early = matches!(
-            run.state,
-            State::Tolerated
-                | State::Recovered
-                | State::Latent
-                | State::Degraded(_)
-                | State::Recovering(_)
-                | State::Unavailable(_)
-        );
-        if let Some(fault) = run.active_fault().filter(|_| is_early) {
-            let word = if fault.has_hit_leader && run.cluster.has_stable_leader(run.session) {
-                "FAILOVER"
-            } else {
-                fault_descriptions::loud(&fault.fault.spec)
-            };
-            (headline.word, headline.ink) = (word.to_owned(), StyleRole::Active);
-        }
-        return Some(headline);
+    let is_lucky = verdict.is_some_and(|verdict| verdict.caveat.is_some());
+    if is_lucky && run.state == State::Tolerated {
+        "UNHARMED".clone_into(&mut headline.word);
+        headline.ink = StyleRole::Active;
     }
-    let verdict = verdict?;
+    // Above a node that is still down, RECOVERED would read as its restart.
+    if run.state == State::Recovered
+        && run.active_fault().is_some_and(|fault| is_failover(run, fault))
+    {
+        "FAILOVER".clone_into(&mut headline.word);
+    }
+    match *stage {
+        Stage::Waiting => {}
+        Stage::Events(told) => {
+            let latest = match events(summary, walkthrough, told).pop() {
+                Some(event) => event,
+                None => opening(summary, walkthrough),
+            };
+            headline.says = [latest, String::new()];
+            if let Some(word) = interim_word(run, walkthrough) {
+                word.clone_into(&mut headline.word);
+                headline.ink = StyleRole::Active;
+            }
+        }
+        Stage::Verdict | Stage::Past => headline.says = conclusion(summary, walkthrough, verdict?),
+    }
+    Some(headline)
+}
+
+fn is_failover(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+    fault.has_hit_leader && run.cluster.has_stable_leader(run.session)
+}
+
+/// Words the occasion itself, which comes before the first event.
+fn opening(summary: &RunSummary<'_>, walkthrough: &Walkthrough) -> String {
+    if walkthrough.occasion.is_repair {
+        let class = faults::class(&walkthrough.occasion.fault.spec).title();
+        return format!("The {class} fault has ended.");
+    }
+    // The sentence stays until the first event, so it must not say that the fault has yet to act.
+    sentence(&fault_descriptions::broke(summary.moment.session, &walkthrough.occasion.fault))
+}
+
+/// Replaces a word that would be taken for the verdict, or come and go with single requests.
+fn interim_word(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Option<&'static str> {
+    let is_early = matches!(
+        run.state,
+        State::Tolerated
+            | State::Healthy
+            | State::Recovered
+            | State::Latent
+            | State::Backlogged
+            | State::Degraded(_)
+            | State::Recovering(_)
+            | State::Unavailable(_)
+    );
+    if !is_early {
+        return None;
+    }
+    let fault = run.faults.iter().find(|fault| fault.fault.id == walkthrough.occasion.fault.id)?;
+    Some(if fault.healed.is_some() {
+        "RECOVERING"
+    } else if is_failover(run, fault) {
+        "FAILOVER"
+    } else {
+        fault_descriptions::loud(&fault.fault.spec)
+    })
+}
+
+fn conclusion<'a>(
+    summary: &RunSummary<'a>,
+    walkthrough: &Walkthrough,
+    mut verdict: Verdict<'a>,
+) -> [String; 2] {
+    let run = &summary.assessment;
+    // Of several violations that no step has told, the one in the picture is named.
+    if let (Outcome::Unsafe(first), State::Unsafe(shown)) = (verdict.outcome, run.state)
+        && first.property == shown.property
+        && !walkthrough.is_unsafe
+    {
+        verdict.outcome = Outcome::Unsafe(shown);
+    }
+    let verdict = if walkthrough.occasion.is_repair {
+        verdict.after_repair(run, walkthrough.occasion.at)
+    } else {
+        verdict
+    };
     let mut text = sentence(&wording::verdict(verdict));
-    if let Outcome::Unsafe(finding) = verdict.outcome {
-        // A later violation has a story of its own.
-        walkthrough.is_unsafe.then_some(())?;
+    if let Outcome::Unsafe(finding) | Outcome::AlreadyUnsafe(finding) = verdict.outcome {
         text = dated(summary, finding, &text);
     }
-    let is_usual = Tour::of(run.session)?.has_default_settings(run.session);
-    headline.says =
-        [text, if is_usual { walkthrough.experiment.principle.clone() } else { String::new() }];
-    Some(headline)
+    let remark = wording::remark(run, walkthrough, verdict);
+    [text, remark.map(|remark| sentence(&remark)).unwrap_or_default()]
 }

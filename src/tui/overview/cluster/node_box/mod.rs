@@ -304,9 +304,9 @@ impl<'a> Nodes<'a> {
         let (room, rows) = (Card::room(size.width), usize::from(size.height - 2));
         // Extra load comes from the clients, whose card names it. In a low ring it has no border.
         let is_load = self.fault(node).map(FaultEffect::from_fault) == Some(FaultEffect::ExtraLoad);
-        let is_load = is_load && !(is_low && self.is_leader(node));
+        let names_load = is_load && is_low && self.is_leader(node);
         let (fault, variant) =
-            if is_load { (Vec::new(), None) } else { self.fault_names(node, room) };
+            if is_load && !names_load { (Vec::new(), None) } else { self.fault_names(node, room) };
         let mut heading = self.heading(node, size);
         let mut lines = self.state(node, room, rows.max(1));
         if let Some(domains) = self.failure_domains(node, room) {
@@ -336,7 +336,12 @@ impl<'a> Nodes<'a> {
             lines = self.state(node, room, rows.saturating_sub(notes.len()).max(1));
         }
         // What is wrong comes before what is usual, if only one of them is sure of its place.
-        let place = if rows < 2 { 0 } else { lines.len() };
+        let place = match rows {
+            0 | 1 => 0,
+            // The name of the fault has the border, where the queue would be.
+            _ if names_load => lines.len().min(rows - 1),
+            _ => lines.len(),
+        };
         lines.splice(place..place, notes);
         Card { lines, fault, ..heading }
     }

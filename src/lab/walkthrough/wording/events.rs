@@ -1,24 +1,14 @@
-//! The sentences of a walkthrough: its key events and its verdict.
+//! The sentence for each key event.
 
-use super::{Fact, KeyEvent, Outcome, Verdict};
+use super::{doing, list};
 use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
-use crate::lab::text::{decisions, fault_descriptions};
-use crate::oracles::display_names::for_property;
+use crate::lab::text::{decisions, findings};
+use crate::lab::walkthrough::fact::{Comeback, Defeat, Harm, Missed};
+use crate::lab::walkthrough::{Fact, KeyEvent};
 use crate::oracles::finding::{format_count, format_rounded};
-use crate::sim::Address;
 use crate::sim::names::Name;
-
-const NAMES_MAX: usize = 4;
-
-fn list(nodes: &[Address]) -> String {
-    fault_descriptions::names(nodes, NAMES_MAX)
-}
-
-/// Joins nodes and a regular verb: `n1 decides`, `n1 and n2 decide`.
-fn doing(nodes: &[Address], verb: &str) -> String {
-    format!("{} {verb}{}", list(nodes), if nodes.len() == 1 { "s" } else { "" })
-}
+use crate::sim::{Address, EventId, Span};
 
 const fn ending(commits: bool) -> &'static str {
     if commits { "commit" } else { "abort" }
@@ -36,28 +26,115 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
         Name::Block { .. } => format!("block {}", session.names().text(*name)),
         _ => session.names().text(*name),
     };
-    let rival = |is_rival: &bool| if *is_rival { "its rival " } else { "" };
     match &event.fact {
         F::Decision(kind) => decisions::sentence(who, *kind, terms, &ValueNames::of_run(session)),
         F::GivesUp { after } => {
             format!("client {who} gives up on its request after {}", format_rounded(*after))
         }
+        F::Retries => format!("{who} gets no response in time, so it sends the request again"),
+        F::Served { is_write, after, without } => format!(
+            "{who}'s {} is served after {}{}",
+            if *is_write { "write" } else { "read" },
+            format_rounded(*after),
+            lacking(without)
+        ),
+        F::Rejected => format!("{who}'s request is rejected"),
+        F::Violates(finding) => findings::headline(&session.evidence(finding)),
+
+        F::Hit { sent, from, to, harm } => hit(session, *sent, [*from, *to], *harm),
+        F::WaitsForDisk => format!("{who} has to store a write, and waits for its disk"),
+        F::DecidesAnyway { without } => {
+            format!("{who} still reaches a decision{}", lacking(without))
+        }
+        F::LosesResponse { client } => {
+            format!("{who} applies {client}'s write, but its response is lost")
+        }
+        F::RecognisesDuplicate => {
+            format!("{who} recognises the duplicate, and does not apply it again")
+        }
+        F::DelaysHeartbeat { gap } => {
+            format!("{who}'s heartbeat is late: {} after the one before", format_rounded(*gap))
+        }
+        F::Suspects { member, is_running: true } => {
+            format!("{who} times out and suspects {member}, although {member} is running")
+        }
+        F::Suspects { member, .. } => format!("{who} times out, and suspects {member}"),
+        F::TrustsAgain { member } => {
+            format!("the peers learn that {member} is alive, and stop suspecting it")
+        }
+        F::KeepsLeader { leader } => {
+            format!("{leader}'s heartbeats still arrive, so it stays leader")
+        }
+        F::AnswersPing => format!("{who} answers the monitor's ping, so it counts as healthy"),
+        F::RaisesAlarm { member } => format!("the monitor reports {member} as unhealthy"),
+        F::LosePower { domain, nodes } if nodes.len() == 1 => {
+            format!("a power cut stops all of {domain}, which has only {}", list(nodes))
+        }
+        F::LosePower { domain, nodes } => {
+            format!("one power cut in {domain} stops {} at once", list(nodes))
+        }
+        F::SharesBug { nodes } => {
+            format!(
+                "{who} crashes on a bug in a version that is on {}",
+                format_count(*nodes, "node")
+            )
+        }
+        F::SeesThrough { sender } => {
+            format!("{who} checks what {sender} has sent, and does not accept it")
+        }
+        F::KeepQuorum { running } => {
+            format!("{} elsewhere, which is still a quorum", doing(running, "run"))
+        }
+        F::CannotCommit { client } => {
+            format!("{who} accepts {client}'s write, but reaches no quorum to commit it")
+        }
+        F::LeadsBeside { old } => {
+            let title = findings::leader_title(session);
+            format!("{old} and {who} both act as {title}, but only {who} can commit")
+        }
+        F::FillsQueue => format!("work arrives faster than {who} handles it, and its queue fills"),
+
+        F::ComesBack { how, missed } => comeback(who, *how, *missed),
+        F::MakesUp { missed, source, after } => {
+            let what = match missed {
+                Missed::Commits { .. } if *source != who => format!("with the log of {source}"),
+                Missed::Data => format!("with the data of {source}"),
+                _ => "on what it missed".to_owned(),
+            };
+            let after = format_rounded(Span::millis(1).max(*after));
+            format!("within {after}, {who} has caught up {what}")
+        }
+        F::IsHeard { by: Address::Monitor(_) } => {
+            format!("{who} answers the monitor's pings again")
+        }
+        F::IsHeard { by } => format!("{who} takes part again, and {by} hears from it"),
+        F::EndsDoubt { source, commits } => {
+            format!("{who} hears from {source}, {}s, and unlocks the key", ending(*commits))
+        }
+        F::Responds { client } => format!("{who} completes a write for client {client}"),
 
         F::MissesLeader { leader } => {
             format!("{who} hears no heartbeat from {leader}, so it stands for election")
         }
-        F::Elected { is_rival, epoch, voters, after } => format!(
-            "{}{who} wins {} {epoch} with {}, {} after the crash",
-            rival(is_rival),
-            terms.epoch,
-            format_count(voters.len(), "vote"),
-            format_rounded(*after)
-        ),
-        F::RecoversLog { is_rival, epoch, promises, last } => format!(
+        F::Elected { loser, epoch, voters, after } => {
+            let votes = format_count(voters.len(), "vote");
+            let wins = format!("{who} wins {} {epoch} with {votes}", terms.epoch);
+            match (loser, after) {
+                (None, Some(after)) => {
+                    format!("{wins}, {} after the crash", format_rounded(*after))
+                }
+                _ => defeat(*loser, terms.epoch) + &wins,
+            }
+        }
+        F::RecoversLog { loser, epoch, promises, last } => format!(
             "{}{who} wins ballot {epoch}: {} report entries up to {last}",
-            rival(is_rival),
+            defeat(*loser, terms.epoch),
             format_count(*promises, "promise")
         ),
+        F::StartsView { epoch } => {
+            format!("a quorum asks for a new primary, so {who} starts view {epoch}")
+        }
+        F::TakesTurn => format!("the turn to lead passes to {who}, which proposes a block"),
         F::Commits { slot } => {
             format!("{who} continues the log, and commits a request as entry {slot}")
         }
@@ -261,33 +338,76 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
     }
 }
 
-/// Words a verdict, without a capital or a full stop.
-pub(crate) fn verdict(verdict: Verdict<'_>) -> String {
-    // The papers' labels, such as `(AC1)`, are not introduced here.
-    let title = for_property(verdict.guarantee).guarantee;
-    let guarantee = title.split(" (").next().unwrap_or(title);
-    let guarantee = if guarantee.starts_with("no ") {
-        format!("\"{guarantee}\"")
-    } else {
-        guarantee.to_owned()
-    };
-    match verdict.outcome {
-        Outcome::Tolerated => format!("tolerated: {guarantee} holds"),
-        Outcome::Delayed => format!("tolerated, with delays: {guarantee} holds"),
-        Outcome::Recovered => format!("recovered, and safe: {guarantee} holds"),
-        Outcome::Degraded => format!("degraded, but safe: {guarantee} holds"),
-        Outcome::Stopped => format!("stopped, but safe: {guarantee} holds"),
-        Outcome::Blocked => format!("stopped, but safe: {guarantee} holds, and keys stay locked"),
-        Outcome::Unblocked => {
-            format!("safe, and keys are unlocked: {guarantee} holds. New writes wait")
-        }
-        Outcome::Detected => format!("detected: {guarantee} holds"),
-        Outcome::Undetected { is_monitored: false } => {
-            format!("undetected outage: {guarantee} covers only crashes")
-        }
-        Outcome::Undetected { is_monitored: true } => {
-            "detected by the monitor, not by phi. Requests still fail".to_owned()
-        }
-        Outcome::Unsafe(_) => format!("unsafe: {guarantee} is violated"),
+fn lacking(nodes: &[Address]) -> String {
+    if nodes.is_empty() { String::new() } else { format!(", without {}", list(nodes)) }
+}
+
+/// Words why the first candidate lost, as the start of the sentence about the winner.
+fn defeat(loser: Option<(Address, Defeat)>, epoch: &str) -> String {
+    match loser {
+        None => String::new(),
+        Some((node, Defeat::LogBehind)) => format!("{node} loses, as its log is behind. "),
+        Some((node, Defeat::SplitVote)) => format!("{node} loses, as the votes split. "),
+        Some((node, Defeat::Outbid)) => format!("{node} loses to a higher {epoch}. "),
+        Some((node, Defeat::TooFewVotes)) => format!("{node} gets too few votes in time. "),
     }
+}
+
+fn hit(session: &Session, sent: EventId, [from, to]: [Address; 2], harm: Harm) -> String {
+    let name = match session.message_name(sent) {
+        _ if !from.is_node() => "request".to_owned(),
+        _ if !to.is_node() => "response".to_owned(),
+        // The name may be the very thing that has been altered.
+        _ if harm == Harm::Altered => "message".to_owned(),
+        Some([name, _]) if name.contains(' ') => format!("\"{name}\""),
+        Some([name, _]) => name,
+        None => "message".to_owned(),
+    };
+    match harm {
+        Harm::Dropped => format!("{from}'s {name} to {to} is lost"),
+        Harm::Partitioned => format!("{from}'s {name} cannot cross the partition to {to}"),
+        Harm::ReceiverDown => format!("{from}'s {name} is lost, because {to} is down"),
+        Harm::ReceiverPaused => format!("{from}'s {name} has to wait, because {to} is paused"),
+        Harm::Late(took) => {
+            format!("{to} handles {from}'s {name} late, after {}", format_rounded(took))
+        }
+        Harm::Altered => format!("{from}'s {name} to {to} has false content"),
+        Harm::Contradicts { other, sent: earlier } => {
+            match (session.carried_name(earlier), session.carried_name(sent)) {
+                (Some(first), Some(second)) if first != second => {
+                    format!(
+                        "for one decision, {from} sends {first} to {other}, but {second} to {to}"
+                    )
+                }
+                _ => format!("{from}'s {name} to {to} contradicts what it has told {other}"),
+            }
+        }
+    }
+}
+
+fn comeback(who: Address, how: Comeback, missed: Missed) -> String {
+    let returns = match how {
+        Comeback::Restart => "restarts",
+        Comeback::EmptyDisk => "restarts with an empty disk",
+        Comeback::Resumption => "resumes",
+        Comeback::Reconnection => "is reconnected",
+        Comeback::Repair => "is repaired",
+    };
+    let lacks = if how == Comeback::EmptyDisk { "and lacks" } else { "but has missed" };
+    let arrears = match missed {
+        Missed::Commits { first, last } if first == last => format!("{lacks} commit {last}"),
+        Missed::Commits { first, last } => format!("{lacks} commits {first} to {last}"),
+        Missed::Keys(_) | Missed::Data if how == Comeback::EmptyDisk => {
+            "and has no data".to_owned()
+        }
+        Missed::Keys(count) => format!("{lacks} writes to {}", format_count(count, "key")),
+        Missed::Data => format!("{lacks} the latest writes"),
+        Missed::Outcome(node) if node == who => "still in doubt about a transaction".to_owned(),
+        Missed::Outcome(node) => format!("while {node} is in doubt about a transaction"),
+        Missed::Trust(peers) => {
+            format!("but is still suspected by {}", format_count(peers, "peer"))
+        }
+        Missed::Unknown => return format!("{who} {returns}"),
+    };
+    format!("{who} {returns}, {arrears}")
 }

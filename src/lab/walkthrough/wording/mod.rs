@@ -1,0 +1,23 @@
+//! The sentences of a walkthrough. None has a capital or a full stop of its own.
+//!
+//! A line of the headline has room for 64 characters on the smallest screen.
+
+mod conclusion;
+mod events;
+
+pub(crate) use conclusion::{remark, verdict};
+pub(crate) use events::sentence;
+
+use crate::lab::text::fault_descriptions;
+use crate::sim::Address;
+
+const NAMES_MAX: usize = 4;
+
+fn list(nodes: &[Address]) -> String {
+    fault_descriptions::names(nodes, NAMES_MAX)
+}
+
+/// Joins nodes and a regular verb: `n1 decides`, `n1 and n2 decide`.
+fn doing(nodes: &[Address], verb: &str) -> String {
+    format!("{} {verb}{}", list(nodes), if nodes.len() == 1 { "s" } else { "" })
+}

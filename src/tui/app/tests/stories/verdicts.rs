@@ -1,0 +1,84 @@
+//! Holds the words of a verdict to the witness and to the oracles' signals.
+
+use super::super::witness::{Fate, Witness};
+use crate::faults;
+use crate::lab::{FaultStatus, Session};
+use crate::oracles::Signal;
+use crate::sim::{ClientReport, EventKind, Instant, Outcome, ProtocolEvent, Span};
+use crate::tui::overview::headline::Headline;
+
+const BYZANTINE_TOLERANT: [&str; 4] = ["pbft", "tendermint", "hotstuff", "generals"];
+
+/// Returns `false` for a sentence that is no verdict at all.
+pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
+    let [verdict, remark] = &headline.says;
+    let faults = session.faults();
+    let (newest, _) = faults.last().expect("a fault");
+    let findings: Vec<_> = session.signals().filter_map(Signal::raised).collect();
+    let is_unsafe =
+        |since: Instant| findings.iter().any(|finding| finding.is_safety() && finding.at >= since);
+    let stands = |property: &str| {
+        session.active_findings().iter().any(|finding| finding.property == property)
+    };
+    if is_unsafe(newest.at) && !verdict.starts_with("Unsafe") {
+        return false;
+    }
+    let has_liar = faults.iter().any(|(fault, status)| {
+        *status == FaultStatus::Active && faults::class(&fault.spec).title() == "Byzantine"
+    });
+    let claims_tolerance = verdict.starts_with("Tolerated") || headline.word == "TOLERATED";
+    if claims_tolerance
+        && has_liar
+        && !BYZANTINE_TOLERANT.contains(&session.scenario().protocol.entry().name)
+    {
+        return false;
+    }
+    let failed = seen.count(seen.since(), Fate::Failed);
+    let slow = seen.count(seen.since(), Fate::Slow) + seen.overdue();
+    let mut lately =
+        session.newest_records().take_while(|record| record.at + Span::secs(1) > seen.now);
+    let writes = lately.any(|record| {
+        matches!(
+            record.what,
+            EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. })
+        )
+    });
+    let mut since_fault = session.newest_records().take_while(|record| record.at >= newest.at);
+    match verdict.split([':', '.']).next().unwrap_or_default() {
+        "Unsafe" => is_unsafe(newest.at),
+        "Unsafe earlier" => is_unsafe(Instant::ZERO),
+        "No effect so far" => {
+            failed + slow == 0
+                && (faults.len() > 1
+                    || session.activation_of(newest.id).is_none() && remark.contains("waits"))
+        }
+        "Tolerated" | "Unharmed in this run" => failed + slow == 0,
+        "Tolerated, with delays" => failed == 0 && slow > 0,
+        "Delayed, but safe in this run" => failed == 0,
+        "Recovered, and safe" | "Recovered" => seen.overdue() == 0,
+        "Degraded, but safe" => failed + slow > 0,
+        "Stopped, but safe" => {
+            !writes && failed + slow > 0 && verdict.contains("locked") == stands("in doubt")
+        }
+        "Safe, and keys are unlocked" => !writes && !stands("in doubt"),
+        "Stalled" => {
+            session.verdicts().iter().any(|checked| checked.state != crate::oracles::State::Held)
+        }
+        "Detected" => session
+            .newest_records()
+            .any(|record| matches!(record.what, EventKind::Noted(ProtocolEvent::Suspects(_)))),
+        "Undetected outage" | "Detected by the monitor, not by phi" => {
+            failed > 0 && !stands("false suspicion")
+        }
+        "Not detected yet" => !since_fault
+            .any(|record| matches!(record.what, EventKind::Noted(ProtocolEvent::Buries(_)))),
+        other if other.starts_with("Serving, but") => {
+            failed == 0
+                && (stands("lacks acknowledged data")
+                    || session.scene().nodes.iter().any(|node| node.inbox > 1))
+        }
+        other if other.starts_with("Writes have stopped") => !writes,
+        other if other.starts_with("A running node is suspected") => stands("false suspicion"),
+        _ => false,
+    }
+}
