@@ -8,6 +8,7 @@ use super::follower::READING_US;
 use crate::causes::attribution::{Blame, Blames};
 use crate::lab::Origin;
 use crate::lab::following::{Forecast, Shot};
+use crate::lab::text::fault_descriptions::lasts;
 use crate::lab::tour::Tour;
 use crate::lab::walkthrough::{Occasion, Walkthrough};
 use crate::sim::{FaultId, Input, Instant, Span};
@@ -150,7 +151,13 @@ impl Lab {
                 Some((record, _)) if occasion.is_repair => record,
                 _ => history.injected,
             };
-            let horizon = occasion.horizon(&self.session);
+            let mut horizon = occasion.horizon(&self.session);
+            // A recording that ends before the restart has only the crash to tell.
+            if let (Some(end), Some(downtime)) = (self.limits.end, lasts(&occasion.fault.spec))
+                && end < occasion.at + downtime
+            {
+                horizon = horizon.min(end);
+            }
             let input = self.session.next_input().map(|next| Instant(next.at.0.saturating_sub(1)));
             let end = input.map_or(horizon, |at| at.min(horizon));
             narrator.search = Some((Forecast::since(&self.session, first), end));

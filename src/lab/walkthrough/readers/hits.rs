@@ -149,7 +149,8 @@ pub(super) fn harmless_lie(trace: &Trace<'_>) -> Events {
         events.extend(trace.prompted(record, Fact::SeesThrough { sender }));
         last = record;
     }
-    let decided = peers_decisions(trace, last).next()?;
+    let same = peers_decisions(trace, last).find(|record| trace.topic(record) == lie.topic(trace));
+    let decided = same.or_else(|| peers_decisions(trace, last).next())?;
     events.extend(trace.event(decided, Fact::DecidesAnyway { without: Vec::new() }));
     Some(events)
 }

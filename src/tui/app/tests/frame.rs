@@ -70,8 +70,10 @@ impl Frame {
         let counts =
             errors.split(" +").filter_map(|rest| rest.split(' ').next()?.parse::<usize>().ok());
         found.unless(hidden <= counts.sum(), "each error is named or counted");
+        // Only the current fault is sure to have its first error named, and so drawn thick.
+        let cells = if run.faults.len() > 1 { "━─◄" } else { "━◄" };
         let first_bar = |rows: &str| {
-            rows.lines().filter_map(|row| row.chars().position(|cell| "━◄".contains(cell))).min()
+            rows.lines().filter_map(|row| row.chars().position(|cell| cells.contains(cell))).min()
         };
         found.unless(
             first_bar(&failures)

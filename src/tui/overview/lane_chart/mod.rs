@@ -142,7 +142,13 @@ impl Painter<'_> {
         self.bars(&row.latent, y, '╌', style);
         self.bars(&row.others, y, '─', StyleRole::Muted);
         self.bars(&row.bars, y, '━', style);
-        if row.bars.iter().chain(&row.latent).any(|bar| bar.start < self.axis.from) {
+        if row
+            .bars
+            .iter()
+            .chain(&row.latent)
+            .chain(&row.others)
+            .any(|bar| bar.start < self.axis.from)
+        {
             self.canvas.glyph(self.plot.x, y, '◄', style);
         }
     }

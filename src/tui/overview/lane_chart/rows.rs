@@ -63,8 +63,10 @@ pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
         shares[group] +=
             usize::from(shares[group] < wanted[group] && shares.iter().sum::<usize>() < room);
     }
-    if let Some(first_failure) = failures.iter().filter_map(Row::start).min() {
-        keep_an_earlier_error(&mut errors, shares[1], first_failure);
+    let start = run.fault().map_or(Instant::ZERO, |fault| fault.fault.at);
+    let onsets = failures.iter().flat_map(|row| &row.bars).map(|bar| bar.start);
+    if let Some(end) = onsets.filter(|onset| *onset >= start).min() {
+        keep_an_earlier_error(&mut errors, shares[1], Bar { start, end });
     }
     [
         faults(summary, shares[0]),
@@ -83,10 +85,10 @@ pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
     ]
 }
 
-/// Makes sure that one of the first `count` errors, which get a label, begins by the first failure.
-/// Otherwise the failure would seem to have come first.
-fn keep_an_earlier_error(errors: &mut [Row], count: usize, failure: Instant) {
-    let earlier = errors.iter().position(|row| row.start().is_some_and(|start| start <= failure));
+/// Makes sure that one of the first `count` errors, which get a label, is in the `period` from the
+/// current fault to its first failure. Otherwise that failure would seem to have come first.
+fn keep_an_earlier_error(errors: &mut [Row], count: usize, period: Bar) {
+    let earlier = errors.iter().position(|row| row.bars.iter().any(|bar| bar.overlaps(period)));
     if let Some(place) = earlier.filter(|place| *place >= count) {
         errors[count - 1..=place].rotate_right(1);
     }

@@ -286,3 +286,14 @@ fn the_restarted_coordinator_is_named_as_what_ends_the_doubt() {
         story.assert_tells(|fact| matches!(fact, Fact::EndsDoubt { source: Address::Node(1), .. }));
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_healed_fault_does_not_take_the_only_row_from_the_current_error() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("two-phase-commit-steady", 1, &mut tally);
+    run.story_of("n");
+    run.story_of("n");
+    let text = run.screen(SMALL);
+    assert!(text.contains("ERROR   Transaction in doubt"), "{text}");
+}
