@@ -309,7 +309,7 @@ fn a_violation_is_told_and_later_dated() {
     run.press("6e");
     let film = run.film(15, (80, 24));
     assert!(
-        film[..9 * SECOND].iter().any(|it| it.contains("have conflicting entries")),
+        film[..9 * SECOND].iter().any(|frame| frame.contains("have conflicting entries")),
         "{}",
         film[60]
     );

@@ -157,7 +157,7 @@ fn every_protocol_with_a_failover_or_a_quorum_tells_of_it() {
 fn a_first_candidate_that_loses_is_given_a_reason() {
     let mut tally = Tally::default();
     let mut defeats = 0;
-    // With timeouts this close, several nodes stand at once.
+    // With timeouts this close, several nodes become candidates together.
     let text = r#"Scenario(title: "t", protocol: Raft(election_timeout: "150ms..170ms"), nodes: 5,
         workload: Register(clients: 3, rate_per_second: 50, keys: 4), until: "20s")"#;
     for seed in 1..=12 {
