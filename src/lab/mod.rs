@@ -12,6 +12,7 @@ pub mod scenario;
 pub(crate) mod service_levels;
 pub mod session;
 mod simulation_driver;
+pub(crate) mod subject;
 pub mod text;
 pub(crate) mod tour;
 pub mod trace_queries;

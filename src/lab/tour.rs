@@ -1,19 +1,22 @@
-//! Each protocol's two experiments, from `assets/experiments.ron`.
+//! Each protocol's two experiments, and the defences of the failure classes, from `assets/experiments.ron`.
 
 use std::sync::LazyLock;
 
 use serde::Deserialize;
 
 use super::assessment::{AssessedFault, Assessment};
-use super::scenario::builtin;
-use super::walkthrough::{Assumed, Pattern};
+use super::scenario::{PlannedSwitch, builtin};
+use super::session::scenario_variant::as_written;
+use super::walkthrough::{Assumed, Measure, Pattern};
 use super::{Change, RunCommand, Scenario, Session, parse, read_scenario};
-use crate::faults::{FaultSpec, Target};
+use crate::faults::{self, FaultSpec, Target};
 use crate::protocols;
 use crate::sim::{Instant, Span};
 
 /// The time that a cluster gets to start, or to recover, before an experiment.
 const SETTLING: Span = Span::secs(1);
+/// How long before a fault the other run of a comparison sets its switch.
+const SWITCH_LEAD: Span = Span(1);
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -30,6 +33,8 @@ pub(crate) struct Tour {
     /// What copes better with that fault.
     #[serde(default)]
     pub comparison: Option<Comparison>,
+    #[serde(default)]
+    pub defences: Vec<Defence>,
     /// The default cluster, for which the experiments are made.
     #[serde(skip)]
     cluster: Option<Scenario>,
@@ -57,6 +62,27 @@ pub(crate) struct Comparison {
     /// The hint that suggests it, with the reason why it may do better.
     pub hint: String,
     change: Alternative,
+    /// What the two runs are judged by, in place of their verdicts.
+    #[serde(default)]
+    pub measure: Option<Measure>,
+    /// Whether the cluster has the defence already, and the change takes it away.
+    #[serde(default)]
+    pub removes: bool,
+    /// The time that the changed cluster needs to start. An earlier fault is put off until then.
+    #[serde(default)]
+    not_before: Span,
+}
+
+/// The comparison that shows what helps against a failure class.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Defence {
+    /// The names of the fault variants that it is meant for.
+    pub against: Vec<String>,
+    /// Whether it matters only if the fault hits the leader.
+    #[serde(default)]
+    on_leader: bool,
+    pub comparison: Comparison,
 }
 
 /// A `Change` as the file has it.
@@ -111,6 +137,26 @@ impl Tour {
         [&self.within, &self.beyond]
     }
 
+    /// Returns the comparison for a fault's class, unless the run has had its change already.
+    pub fn defence(
+        &'static self,
+        run: &Assessment<'_>,
+        fault: &AssessedFault,
+    ) -> Option<&'static Comparison> {
+        let variant = faults::variant(&fault.fault.spec).name;
+        let defence = self.defences.iter().find(|defence| {
+            defence.against.iter().any(|name| name == variant)
+                && (!defence.on_leader || is_on_leader(run, fault))
+        })?;
+        let own = run.session.scenario();
+        let usual = self.cluster.as_ref()?;
+        let is_new = match defence.comparison.change() {
+            Change::Switch { switch, on } => !run.session.scene().switches.contains(&(switch, on)),
+            _ => own.protocol == usual.protocol && own.monitors == usual.monitors,
+        };
+        is_new.then_some(&defence.comparison)
+    }
+
     /// Says what the protocol survives and what defeats it.
     pub fn failure_model(&self) -> String {
         format!("Survives {}. Defeated by {}.", self.within.summary, self.beyond.summary)
@@ -122,11 +168,15 @@ pub(crate) fn settled_at(run: &Assessment<'_>) -> Instant {
     run.faults.iter().filter_map(|it| it.healed).max().unwrap_or_default() + SETTLING
 }
 
+fn is_on_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+    let leader = run.cluster.leaders.first();
+    fault.has_hit_leader || leader.is_some_and(|(node, _)| fault.targets.contains(node))
+}
+
 impl Experiment {
     /// Returns whether a fault is this one, even if it named the leader by its address.
     pub fn matches(&self, run: &Assessment<'_>, fault: &AssessedFault) -> bool {
-        let leads = |node| run.cluster.leaders.first().is_some_and(|it| it.0 == node);
-        let is_leader = matches!(fault.targets[..], [node] if fault.has_hit_leader || leads(node));
+        let is_leader = fault.targets.len() == 1 && is_on_leader(run, fault);
         let spec = &fault.fault.spec;
         *spec == self.fault
             || is_leader && spec.clone().aimed(|_| Some(Target::Leader)) == self.fault
@@ -134,11 +184,39 @@ impl Experiment {
 }
 
 impl Comparison {
+    /// Returns when the other run gets a fault that this run got at `injected`.
+    pub fn start_of(&self, injected: Instant) -> Instant {
+        injected.max(Instant(self.not_before.0))
+    }
+
+    /// Starts the other run, in which the latest fault of `run` meets the same role.
+    pub fn start(&'static self, run: &Assessment<'_>) -> Option<Session> {
+        let fault = run.faults.last()?;
+        let change = self.change();
+        let mut scenario = as_written(run.session);
+        if self.measure.is_none() {
+            return change.start(&scenario, None, run.session.seed());
+        }
+        let planned = scenario.faults.last_mut()?;
+        planned.at = planned.at.max(self.not_before);
+        if let Change::Switch { switch, on } = change {
+            // A switch can wait for the fault, so that both runs have the same past.
+            let at = Span(planned.at.0.saturating_sub(SWITCH_LEAD.0));
+            scenario.switches.push(PlannedSwitch { at, switch: switch.to_owned(), on });
+            return Some(Session::new(scenario, run.session.seed()));
+        }
+        // With another past, the other run may have another leader.
+        if fault.targets.len() == 1 && is_on_leader(run, fault) {
+            planned.fault = planned.fault.clone().aimed(|_| Some(Target::Leader));
+        }
+        change.start(&scenario, None, run.session.seed())
+    }
+
     pub fn change(&'static self) -> Change {
         match &self.change {
             Alternative::Protocol(name) => Change::Algorithm(name),
             Alternative::Nodes(nodes) => Change::Nodes(*nodes),
-            Alternative::Switch(switch) => Change::Switch { switch, on: true },
+            Alternative::Switch(switch) => Change::Switch { switch, on: !self.removes },
             Alternative::Setting(text) => Change::Setting(text.clone()),
         }
     }

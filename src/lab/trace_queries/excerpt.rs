@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::exchanges::{self, Exchange, What};
+use super::topics;
 use crate::lab::Session;
 use crate::lab::text::decisions;
 use crate::lab::text::values::ValueNames;
 use crate::oracles::finding::format_rounded;
 use crate::oracles::finding_facts::{self, Request};
+use crate::protocols::common::topic::Topic;
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::client::CALL;
 use crate::sim::collections::Sort;
@@ -27,6 +29,8 @@ const COPIED_HOPS_MAX: usize = 6;
 const MESSAGES_MAX: usize = 14;
 /// If a request has at most this many attempts, each is shown.
 const ATTEMPTS_MAX: usize = 3;
+/// The votes of one round arrive within this many hops.
+const COUNTING_HOPS: u64 = 5;
 /// A node sends a message at most this long after it handled the cause, once its disk has synced.
 const SEND_DELAY_MAX: Span = Span::millis(50);
 
@@ -337,6 +341,63 @@ impl<'a> Excerpt<'a> {
         Some(id)
     }
 
+    fn before(&self, last: EventId) -> impl Iterator<Item = &'a Record> + use<'a> {
+        let session = self.session;
+        (0..=last.0).rev().map_while(move |id| session.record(EventId(id)))
+    }
+
+    /// Adds the messages that a node has counted in a record: each sender's latest on that topic. They
+    /// have the name `kind`, or else that of the message that prompted the record.
+    pub fn add_counted(&mut self, id: EventId, kind: Option<&str>) {
+        let Some(prompt) = topics::trigger(self.session, id) else { return };
+        let EventKind::Delivered { detail: last, .. } = prompt.what else { return };
+        let topic = topics::of(self.session, prompt.id);
+        let counting = Span(COUNTING_HOPS * self.session.hop().0);
+        let mut senders = BTreeSet::new();
+        for record in
+            self.before(prompt.id).take_while(|record| prompt.at.since(record.at) <= counting)
+        {
+            if let EventKind::Delivered { from, detail } = record.what
+                && record.who == prompt.who
+                && detail.kind.name == kind.unwrap_or(last.kind.name)
+                && topics::of(self.session, record.id) == topic
+                && senders.insert(from)
+            {
+                self.chosen.insert(record.id);
+            }
+        }
+    }
+
+    /// Adds a record, and before it a request as its client sees it: the attempts and their
+    /// responses. Returns the record that stands for it in the chart.
+    pub fn add_attempts(&mut self, request: Request, id: EventId) -> Option<EventId> {
+        let last = self.add_alone(id)?;
+        let (client, serial) = request;
+        for earlier in self.before(last) {
+            if matches!(earlier.what, EventKind::Client(ClientReport::Called { .. }))
+                && finding_facts::request(earlier) == Some(request)
+            {
+                break;
+            }
+            if is_arrival(earlier)
+                && self.involves(earlier.id, &[client])
+                && topics::of(self.session, earlier.id) == Topic::Request(client, serial)
+            {
+                self.chosen.insert(earlier.id);
+            }
+        }
+        Some(last)
+    }
+
+    /// Adds one record and nothing else. Returns the record that stands for it in the chart.
+    pub fn add_alone(&mut self, id: EventId) -> Option<EventId> {
+        let record = self.session.record(id)?;
+        let is_send = matches!(record.what, EventKind::Sent { .. });
+        let row = if is_send { self.effects(record).next()?.id } else { id };
+        self.chosen.insert(row);
+        Some(row)
+    }
+
     /// Reads a record that has an entry in any diagram, and adds its delay and timestamp.
     fn labelled(&self, record: &Record, values: &ValueNames) -> Option<Exchange> {
         let mut entry = exchanges::exchange(self.session, record, values)?;
@@ -388,6 +449,7 @@ impl<'a> Excerpt<'a> {
                     format!("{} {candidate}", terms.votes[0])
                 }
                 ProtocolEvent::Suspects(node) => format!("suspects {node}"),
+                ProtocolEvent::Accuses { culprit, .. } => format!("has proof against {culprit}"),
                 ProtocolEvent::Buries(node) => format!("declares {node} dead"),
                 ProtocolEvent::TransactionVoted { yes, .. } => {
                     if *yes { "votes YES" } else { "votes NO" }.to_owned()

@@ -382,4 +382,27 @@ pub(crate) enum Fact {
     GivesUpUnnoticed {
         member: Address,
     },
+
+    // Only a comparison tells the rest.
+    DecidesOther {
+        value: Name,
+        peer: Address,
+        peers_value: Name,
+    },
+    Agree {
+        nodes: Vec<Address>,
+        liar: Address,
+    },
+    DecideNeither {
+        liar: Address,
+    },
+    ReadsNew {
+        value: u64,
+    },
+    StaysLeader {
+        leader: Address,
+    },
+    IsSpared {
+        member: Address,
+    },
 }

@@ -4,9 +4,16 @@
 //! of one of the protocol's experiments, and then for those of the fault's class. A reader returns
 //! nothing unless its events are there. `following` then plans shots around the events, `verdict`
 //! judges the outcome, and `wording` words both. A walkthrough without events still has a verdict.
+//!
+//! For the explanation, `link` places each event in the chain from fault to failure, and `containment`
+//! says what stopped it. For a comparison, `moment` and `measure` read the same point in both runs.
 
 mod assumption;
+mod containment;
 pub(crate) mod fact;
+mod link;
+mod measure;
+mod moment;
 mod readers;
 mod requests;
 mod trace;
@@ -14,7 +21,11 @@ mod verdict;
 pub(crate) mod wording;
 
 pub(crate) use assumption::{Assumed, Assumption};
+pub(crate) use containment::Containment;
 pub(crate) use fact::{Fact, KeyEvent};
+pub(crate) use link::Link;
+pub(crate) use measure::{Measure, Reading};
+pub(crate) use moment::Moment;
 pub(crate) use readers::Pattern;
 pub(crate) use verdict::{Outcome, Verdict};
 

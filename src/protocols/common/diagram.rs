@@ -259,6 +259,8 @@ pub(crate) struct Curve {
     pub detector: Option<Detection>,
     /// A mark for each node, if the curve counts nodes.
     pub marks: Vec<Option<Mark>>,
+    /// Whether what it counts is the spread of a forgery.
+    pub is_forgery: bool,
 }
 
 /// What a failure detector makes of the present silence.

@@ -11,7 +11,7 @@ use crate::sim::client::DELETED;
 use crate::sim::{ByzantineSigner, Flip, LieKind, Span};
 
 /// Offset added to a forged version so that it wins over the real one.
-const FORGED_VERSION_OFFSET: Span = Span::secs(3_600);
+pub(super) const FORGED_VERSION_OFFSET: Span = Span::secs(3_600);
 /// Offset that moves a forged value out of the range that clients write.
 const FORGED_VALUE_OFFSET: u64 = 500_000_000;
 /// Number of low bits of a stored value that a bit-flip fault can hit.

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use super::byzantine::FORGED_VERSION_OFFSET;
 use super::state::State;
 use super::{Gossip, GossipSpec};
 use crate::protocols::common::diagram::{
@@ -23,9 +24,17 @@ fn update(moment: &Moment<'_>) -> Option<(Option<u64>, u64)> {
     Some((key, source.newest.stamp))
 }
 
-fn mark(state: &State, key: Option<u64>, stamp: u64) -> Mark {
+/// A wrong clock or a flipped bit can give such a timestamp too, so there has to be a Byzantine node.
+fn is_forged(moment: &Moment<'_>, stamp: u64) -> bool {
+    stamp >= FORGED_VERSION_OFFSET.0.max(moment.now.0)
+        && moment.all().any(|node| (moment.is_byzantine)(Address::Node(node)))
+}
+
+fn mark(moment: &Moment<'_>, state: &State, key: Option<u64>, stamp: u64) -> Mark {
     let held = key.and_then(|key| state.items.get(&key)).map(|it| it.claim.version.stamp);
     let (tone, glyph, means) = match held.cmp(&Some(stamp)) {
+        _ if held.is_some_and(|held| is_forged(moment, held)) => (Tone::Bad, '✗', "with a forgery"),
+        _ if is_forged(moment, stamp) => (Tone::Good, '□', "without a forgery"),
         Ordering::Less => (Tone::Muted, '□', "without the update"),
         Ordering::Greater => (Tone::Good, '▣', "with a later update"),
         Ordering::Equal if state.hot.iter().any(|it| Some(it.key) == key) => {
@@ -51,8 +60,14 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let spec = &states.protocol().spec;
     let running = moment.all().filter(|node| moment.life(*node) == ProcessState::Up);
     let (key, stamp) = update(moment)?;
+    let is_forgery = is_forged(moment, stamp);
+    let noun = if is_forgery { "forged update" } else { "update" };
+    // A forger alters each version that it passes on, and it makes no difference which one a node has.
+    let least = if is_forgery { FORGED_VERSION_OFFSET.0 } else { stamp };
     let item = |node: u16| {
-        states.state(node).items.get(&key?).filter(|it| it.claim.version.stamp >= stamp)
+        let held = states.state(node).items.get(&key?)?;
+        let stamp = held.claim.version.stamp;
+        (stamp >= least && is_forged(moment, stamp) == is_forgery).then_some(held)
     };
     let arrivals = moment.followed.map_or(&[][..], |it| &it.arrivals);
     let age = |node: u16| {
@@ -79,26 +94,31 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         reached: reached as usize,
         top: moment.nodes.len() as f64,
         threshold: None,
-        axis: "time since the write",
+        axis: if is_forgery { "time since the forgery" } else { "time since the write" },
         end,
         detector: None,
-        marks: moment.all().map(|it| Some(mark(states.state(it), key, stamp))).collect(),
+        is_forgery,
+        marks: moment.all().map(|it| Some(mark(moment, states.state(it), key, stamp))).collect(),
     };
     let took = format_duration(took);
     let caption = match key {
         None => "No update is spreading.".to_owned(),
+        Some(key) if is_forgery && ages.is_empty() => {
+            format!("No node has accepted the forged update of k{key}.")
+        }
         Some(key) if is_complete => {
-            format!("The update of k{key} reached every running node in {took}.")
+            format!("The {noun} of k{key} reached every running node in {took}.")
         }
         Some(key) => format!(
-            "After {took}, the update of k{key} has reached {} of {total} running nodes.",
+            "After {took}, the {noun} of k{key} has reached {} of {total} running nodes.",
             ages.len()
         ),
     };
     let facts = |node: u16| {
         let (state, shown) = (states.state(node), key.unwrap_or(CARD_KEY));
         let value = state.items.get(&shown).map(|it| it.claim.value);
-        let mut facts = moment.replica_facts(shown, value, key.is_some() && age(node).is_none());
+        let mut facts =
+            moment.replica_facts(shown, value, key.is_some() && !is_forgery && age(node).is_none());
         facts.extend(spec.rumours.then(|| Fact::new("rumours", Cell::plain(state.hot.len()))));
         facts
     };
@@ -106,8 +126,8 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         frontier: None,
         topic: key.map(|key| Topic::Update { key, stamp }),
         title: match key.filter(|_| moment.followed.is_some()) {
-            Some(key) => format!("Nodes that have the update of k{key}"),
-            None => "Nodes that have the newest update".to_owned(),
+            Some(key) => format!("Nodes that have the {noun} of k{key}"),
+            None => format!("Nodes that have the newest {noun}"),
         },
         body: Body::Curve(curve),
         caption,

@@ -365,8 +365,8 @@ pub fn aloud(state: &State) -> String {
             .map(|it| format!("{}: {} ", context.hints().hint(&it.commands), it.says))
             .collect::<Vec<_>>()
             .concat(),
-        Front::Explanation(lab) if let Some(it) = lab.explanation() => {
-            it.brief.lines[it.selected(lab.why.cursor)].text.clone()
+        Front::Explanation(lab) if let Some(place) = lab.selected_sentence() => {
+            lab.sentences()[place].text.to_owned()
         }
         Front::Incident(lab) => incident::headline(lab).unwrap_or_default(),
         Front::Home => home::selected_description(&state.home, &context),

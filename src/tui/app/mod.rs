@@ -214,6 +214,7 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
     }
     let is_still = state.options.reduced_motion;
     if let Some(lab) = state.shown_lab() {
+        lab.why.is_waiting &= asks;
         if !asks && lab.seeks_help() {
             // The user has closed the explanation panel, so stop searching for a fix. If the search
             // has tested every candidate fix, pause it and keep its results. Otherwise discard it.

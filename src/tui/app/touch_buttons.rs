@@ -68,6 +68,7 @@ pub fn of(state: &State) -> Vec<Button> {
         Some(Overlay::Why) => vec![
             does(Action::Move(Arrow::Up), "up"),
             does(Action::Move(Arrow::Down), "down"),
+            does(Action::NextPane, "page"),
             does(Action::Details, "counts"),
             does(Action::Remedy, "fix"),
         ],

@@ -10,10 +10,11 @@ use crate::lab::{Fault, FaultStatus, Session};
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::oracles::Finding;
 use crate::sim::{Address, Span, WorldSnapshot};
-use crate::tui::input::action::Action;
 use crate::tui::overview;
+use crate::tui::overview::contrast::{Contrast, Runs};
 use crate::tui::overview::lesson_figure::{Figure, Panel};
 use crate::tui::overview::side_by_side::Lane;
+use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::key_row::KeySpot;
 
 use crate::tui::overview::talk_slides::caption::Card;
@@ -116,15 +117,21 @@ pub(crate) fn draw(
 ) -> Vec<KeySpot> {
     match (&lab.other, lab.current_observer()) {
         (Some(other), _) => {
-            let caption = lab
-                .compared_verdicts(&controls.keymap.key(Action::Back))
-                .unwrap_or_else(|| side_by_side::shared(&run, &other.twin));
+            let contrast = lab.judged_comparison().and_then(|compared| compared.contrast.as_ref());
+            let caption = contrast.and_then(Contrast::caption);
+            let caption = &caption.unwrap_or_else(|| side_by_side::shared(&run, &other.twin));
             let there = RunSnapshot::new(&other.name, &other.twin.session);
-            let lanes = [Lane { name: "this run", moment: run }, there.lane()];
-            let text = &caption;
-            return side_by_side::draw_with_buttons(
-                &lanes, text, options, controls, area, buf, hits,
-            );
+            let lanes = &[Lane { name: "this run", moment: run }, there.lane()];
+            let mut summaries = lanes.each_ref().map(|lane| RunSummary::read(&lane.moment));
+            lab.narrow_to_subject(&mut summaries);
+            let runs = &Runs { lanes, summaries: &summaries, caption };
+            let has_room = area.width >= overview::LEAST.0 && area.height >= overview::LEAST.1;
+            return match contrast {
+                Some(contrast) if has_room && lab.picture == overview::Picture::Cluster => {
+                    contrast.draw(runs, options, controls, area, buf, hits)
+                }
+                _ => side_by_side::draw_with_buttons(runs, options, controls, area, buf, hits),
+            };
         }
         (None, Some(who)) => observer_view::whole(run, who, options, controls, area, buf, hits),
         _ if controls.card.as_ref().is_some_and(shows_run) && !lab.beside.others.is_empty() => {
@@ -144,6 +151,7 @@ pub(crate) fn draw(
         _ => {
             let mut summary = lab.summary(&run).with_blames(lab.blames());
             summary.tour_step = lab.tour_step(&summary.assessment);
+            summary.tried_classes = &lab.tour_progress.tried;
             summary.playback = Some(&lab.pacing.playback);
             summary.selected_faults = lab.selected_faults();
             return overview::draw_summary(&summary, options, controls, area, buf, hits);

@@ -70,6 +70,7 @@ impl Lab {
         }
         if let Some(other) = &mut self.other {
             other.follow(&self.session, out_of_time);
+            self.judge_comparison();
         }
         if !self.running || self.waits_for_other() {
             return;

@@ -26,9 +26,13 @@ pub struct ComparisonView {
 impl ComparisonView {
     /// Starts a copy of `run` with one change. Returns `None` if the change cannot be applied.
     pub fn begin(variant: &RunVariant, run: &Session) -> Option<ComparisonView> {
-        let comparison = variant.begin(run)?;
-        let (scene, faults) = (comparison.session.scene(), comparison.session.faults());
-        Some(ComparisonView { twin: comparison, name: variant.to_string(), scene, faults })
+        Some(ComparisonView::of(variant.begin(run)?, variant))
+    }
+
+    pub(super) fn of(twin: ComparisonRun, variant: &RunVariant) -> ComparisonView {
+        let scene = twin.session.scene();
+        let faults = twin.session.faults();
+        ComparisonView { twin, name: variant.to_string(), scene, faults }
     }
 
     /// Returns whether the comparison run has reached the same virtual time as the main run.

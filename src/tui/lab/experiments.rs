@@ -1,16 +1,12 @@
-//! Leads through the protocol's two experiments and the comparison that follows them.
+//! Leads through the protocol's two experiments and the failure classes, each with its comparison.
 
 use super::{Lab, new_branch_message};
-use crate::causes::RunVariant;
 use crate::faults;
 use crate::lab::assessment::{AssessedFault, Assessment};
-use crate::lab::text::fault_descriptions::lasts;
 use crate::lab::tour::{self, Comparison, Experiment, Tour};
-use crate::lab::walkthrough::wording::verdict;
-use crate::lab::walkthrough::{VERDICT_PERIOD, Verdict};
 use crate::lab::{Fault, Origin, RunCommand};
+use crate::oracles::Finding;
 use crate::sim::Instant;
-use crate::tui::overview;
 use crate::tui::overview::focus::Stage;
 use crate::tui::overview::footer::next_step_hint::TourStep;
 use crate::tui::views::view_inputs::Selection;
@@ -24,8 +20,10 @@ const REPAIR_US: u64 = 4_000_000;
 pub(super) struct TourProgress {
     /// The faults that have had a walkthrough, each with the experiment whose events it showed.
     pub shown: Vec<(Fault, &'static Experiment)>,
-    /// Whether the user has opened a comparison since the second experiment.
-    has_compared: bool,
+    /// The latest fault for which a comparison was suggested, and one has been opened.
+    pub compared: Option<Fault>,
+    /// The classes that were tried before a violation, if the user has restarted to go on with the others.
+    pub tried: Vec<&'static str>,
 }
 
 impl Lab {
@@ -76,68 +74,39 @@ impl Lab {
         if let Some(reason) = self.session.refusal(&fault) {
             return Some(reason);
         }
-        (self.aim, self.mark, self.tour_progress.has_compared) = (Selection::Nothing, None, false);
+        self.aim = Selection::Nothing;
+        self.mark = None;
         (self.running, self.event) = (true, None);
         self.apply(RunCommand::Inject { fault, heal_after: None }).map(|it| new_branch_message(&it))
     }
 
-    /// Returns the tour's comparison, if the latest fault has shown the limit that it is about.
-    fn comparison(&self, run: &Assessment<'_>) -> Option<&'static Comparison> {
-        let (tour, fault) = (self.tour()?, run.faults.last()?);
-        tour.comparison.as_ref().filter(|_| self.counts_as(run, fault, &tour.beyond))
-    }
-
-    /// Lists what the run can be compared with. The tour's comparison comes first when it is due.
-    pub(crate) fn comparisons(&self) -> Vec<RunVariant> {
-        let mut all = RunVariant::all(&self.session, &self.asked);
-        if let Some(own) = self.comparison(&Assessment::with_scene(&self.session, &self.scene)) {
-            all.retain(|it| *it != RunVariant::With(own.change()));
-            all.insert(0, RunVariant::Named(own.name.clone(), own.change()));
+    /// Returns the comparison for the latest fault: the tour's if the fault has shown the limit that
+    /// this is about, or else the defence against its class.
+    pub(super) fn suggested_comparison(&self, run: &Assessment<'_>) -> Option<&'static Comparison> {
+        let tour = self.tour()?;
+        let fault = run.faults.last()?;
+        if self.counts_as(run, fault, &tour.beyond) {
+            return tour.comparison.as_ref();
         }
-        all
+        // Another active fault would spoil it.
+        let mut active = run.faults.iter().filter(|fault| fault.healed.is_none());
+        let is_alone = active.next().is_some_and(|first| first.fault.id == fault.fault.id);
+        if is_alone && fault.activated.is_some() { tour.defence(run, fault) } else { None }
     }
 
-    /// Returns when the runs can be judged, if the tour's comparison is on the screen.
-    fn comparison_due(&self, run: &Assessment<'_>) -> Option<Instant> {
-        let fault = &run.faults.last()?.fault;
-        // A timed fault has done the most harm just before it ends.
-        let period = lasts(&fault.spec).map_or(VERDICT_PERIOD, |it| it - self.session.hop());
-        (self.other.as_ref()?.name == self.comparison(run)?.name).then_some(fault.at + period)
-    }
-
-    /// Notes that a comparison has been opened, and pauses at the result of the tour's.
-    pub(crate) fn note_comparison(&mut self) {
+    /// Returns the classes tried so far, if the hint says to restart. Any other restart begins anew.
+    pub(crate) fn classes_to_carry_over(&self) -> Option<Vec<&'static str>> {
         let run = Assessment::with_scene(&self.session, &self.scene);
-        let (due, now) = (self.comparison_due(&run), run.now);
-        self.tour_progress.has_compared = self.comparison(&run).is_some();
-        if let Some(due) = due {
-            (self.running, self.jump) = (false, (due > now).then_some(due));
+        if !matches!(self.tour_step(&run), Some(TourStep::Restart)) {
+            return None;
         }
+        let own = self.faults.iter().map(|(fault, _)| faults::class(&fault.spec).name);
+        Some(own.chain(self.tour_progress.tried.iter().copied()).collect())
     }
 
-    /// Closes the comparison, and goes on with the tour. Returns whether there was one.
-    pub(crate) fn close_comparison(&mut self) -> bool {
-        self.running |=
-            self.comparison_due(&Assessment::with_scene(&self.session, &self.scene)).is_some();
-        self.other.take().is_some()
-    }
-
-    /// Words the verdicts on both runs of the tour's comparison, one to a line, with the key `back`.
-    pub(super) fn compared_verdicts(&self, back: &str) -> Option<String> {
-        let (run, other) =
-            (Assessment::with_scene(&self.session, &self.scene), self.other.as_ref()?);
-        let (due, twin) = (self.comparison_due(&run)?, Assessment::of(&other.twin.session));
-        (twin.now >= due).then_some(())?;
-        let own = Verdict::of(&run, None)?;
-        let others = Verdict::of(&twin, Some(own.guarantee))?;
-        let mut lines =
-            [format!("This run  → {}.", verdict(own)), format!("The other → {}.", verdict(others))];
-        // A narrow footer leaves that key out.
-        let hint = format!("  ({back} closes)");
-        let fits =
-            |line: &&mut String| line.chars().count() + hint.len() < usize::from(overview::LEAST.0);
-        lines.iter_mut().rev().filter(fits).take(1).for_each(|line| line.push_str(&hint));
-        Some(lines.join("\n"))
+    pub(crate) fn go_on_after(&mut self, tried: Vec<&'static str>) {
+        self.tour_progress.tried = tried;
+        self.skip_to_first_response();
     }
 
     /// Returns what the hint has to say about the experiments, if anything.
@@ -156,21 +125,34 @@ impl Lab {
         {
             return Some(TourStep::WatchRepair(fault));
         }
-        let has_shown = told.is_some_and(|told| told.walkthrough.experiment.is_some());
+        let has_compared =
+            latest.is_some_and(|fault| self.tour_progress.compared.as_ref() == Some(&fault.fault));
         // A stale leader has a question of its own, for a pause and for after the verdict.
-        let has_question =
-            experiment.is_none() && run.stale_leader_finding().is_some() && self.chains.is_empty();
+        let has_question = experiment.is_none()
+            && run.stale_leader_finding().is_some()
+            && self.chains.is_empty()
+            && !has_compared;
         if is_told && repaired.is_none() && (self.running || !has_question) {
             // A question may name the experiment's own target.
             return Some(TourStep::Watch(
                 latest.and_then(|fault| experiment.filter(|it| it.matches(run, fault))),
             ));
         }
-        if let Some(comparison) = self.comparison(run)
-            && !self.tour_progress.has_compared
-            && has_shown
+        if !has_compared
+            && !is_told
+            && repaired.is_none()
+            && let Some(told) = told
+            && let Some(comparison) = self.suggested_comparison(run)
         {
-            return Some(TourStep::Compare(comparison));
+            return Some(if told.has_verdict() {
+                TourStep::Compare(comparison)
+            } else {
+                TourStep::Watch(None)
+            });
+        }
+        // Every later verdict of this run would be about that violation.
+        if has_compared && run.all_findings().any(Finding::is_safety) {
+            return Some(TourStep::Restart);
         }
         // The wait begins only with the first tick after the repair.
         let is_settling = latest.and_then(|it| it.healed).is_some_and(|at| {
@@ -181,8 +163,16 @@ impl Lab {
             (Some(fault), _) => {
                 let has_story = told.is_some_and(|told| !told.walkthrough.events.is_empty());
                 let is_own = fault.fault.origin == Origin::Hand && !fault.is_armed;
-                (has_story && is_own && !has_question).then_some(TourStep::Heal)
+                ((has_story || has_compared) && is_own && !has_question).then_some(TourStep::Heal)
             }
+            (None, _) if has_compared && experiment.is_none() => {
+                let is_recovering = self.running && told.is_some_and(|told| !told.has_verdict());
+                Some(match repaired {
+                    Some(fault) if is_recovering => TourStep::WatchRepair(fault),
+                    _ => TourStep::Done,
+                })
+            }
+            (None, _) if !self.tour_progress.tried.is_empty() => Some(TourStep::Done),
             (None, None) => experiment.map(|_| TourStep::Done),
             // The harm of a fault of the user's own comes first.
             (None, _) if experiment.is_none() && run.failure().is_some_and(|it| !it.is_over) => {

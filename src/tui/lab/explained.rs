@@ -1,26 +1,13 @@
 //! A short explanation with the diagram for each of its sentences, and the user's place in it.
 
-use std::collections::BTreeMap;
-
+use super::questions::Questions;
 use crate::causes::{Brief, Exhibit};
+use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
 use crate::lab::trace_queries::excerpt::{Excerpt, is_message};
-use crate::lab::trace_queries::exchanges::Exchange;
-use crate::lab::trace_queries::node_states::StateHistory;
-use crate::lab::trace_queries::standing::Standing;
-use crate::lab::{Seek, Session};
 use crate::oracles::Finding;
-use crate::sim::{Address, EventId, Instant};
-
-#[derive(Clone, Debug)]
-pub(crate) struct Diagram {
-    pub entries: Vec<Exchange>,
-    /// The entry that the sentence is about.
-    pub pointed: usize,
-    pub history: StateHistory,
-    /// What each node was at the time of that entry.
-    pub standings: BTreeMap<Address, Standing>,
-}
+use crate::sim::{EventId, Instant};
+use crate::tui::overview::illustration::Diagram;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Explained {
@@ -34,6 +21,9 @@ pub(crate) struct Explained {
 #[derive(Debug, Default)]
 pub(crate) struct Explanations {
     pub cursor: WhyCursor,
+    pub questions: Questions,
+    /// Whether the screen is open, but the run or its walkthrough has yet to get far enough.
+    pub is_waiting: bool,
     /// The short explanation of each of `chains`.
     pub briefs: Vec<Explained>,
     /// Whether the run was playing when the explanation was opened.
@@ -48,7 +38,7 @@ pub(crate) struct Explanations {
 /// The user's place on the explanation screen.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct WhyCursor {
-    /// `None` selects the deciding sentence.
+    /// `None` selects the first step, or else the deciding sentence.
     pub sentence: Option<usize>,
     /// Whether the counts and times are shown instead.
     pub shows_details: bool,
@@ -93,18 +83,6 @@ fn add(excerpt: &mut Excerpt<'_>, exhibit: &Exhibit, is_alone: bool) -> Option<E
     }
 }
 
-fn diagram(session: &Session, all: &[(EventId, Exchange)], event: EventId) -> Option<Diagram> {
-    let pointed = all.iter().position(|(record, _)| *record == event)?;
-    let entries: Vec<Exchange> = all.iter().map(|it| it.1.clone()).collect();
-    let first = entries.iter().map(Exchange::first).min()?;
-    let history = StateHistory::between(session, first, all.iter().map(|it| it.0).max()?);
-    let mut then = session.clone();
-    then.seek(Seek::Record(event));
-    let (scene, members) = (then.scene(), entries.iter().flat_map(Exchange::members));
-    let standings = members.filter_map(|who| Some((who, then.standing_of(&scene, who)?))).collect();
-    Some(Diagram { entries, pointed, history, standings })
-}
-
 impl Explained {
     /// A violation has one diagram, into which every sentence points. In an outage, each sentence
     /// has an example of its own.
@@ -126,20 +104,14 @@ impl Explained {
         let (entries, names) = (shared.entries(&brief.values), ValueNames::of_run(session));
         let draw = |(exhibit, event): (&Exhibit, Option<EventId>)| {
             if is_shared(exhibit) {
-                return diagram(session, &entries, event?);
+                return Diagram::new(session, &entries, event?);
             }
             let mut excerpt = Excerpt::new(session);
             let event = add(&mut excerpt, exhibit, true)?;
-            diagram(session, &excerpt.entries(&names), event)
+            Diagram::new(session, &excerpt.entries(&names), event)
         };
         let diagrams = exhibits.zip(events).map(draw).collect();
         Explained { finding, brief, diagrams }
-    }
-
-    pub fn selected(&self, cursor: WhyCursor) -> usize {
-        let lines = &self.brief.lines;
-        let chosen = cursor.sentence.or(lines.iter().position(|line| line.is_deciding));
-        chosen.unwrap_or(usize::MAX).min(lines.len() - 1)
     }
 }
 
@@ -148,7 +120,8 @@ mod tests {
     use super::*;
     use crate::causes::Stage;
     use crate::causes::tests::{Case, cases, nodes_in};
-    use crate::lab::trace_queries::exchanges::End;
+    use crate::lab::trace_queries::exchanges::{End, Exchange};
+    use crate::sim::Address;
 
     #[test]
     #[ignore = "slow"]

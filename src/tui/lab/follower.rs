@@ -78,9 +78,10 @@ impl Follower {
         self.ended_us = if has_ended { self.ended_us + real_us } else { 0 };
         if let Some(shot) = self.next.take_if(|it| it.begins <= now) {
             let headline = self.focus.headline.take();
+            let named = self.focus.named.take();
             let told =
                 shot.reports.iter().take(1).filter(|it| Some(*it) == self.focus.report()).count();
-            self.focus = Focus { shot: Some(shot), headline, told, ..Focus::default() };
+            self.focus = Focus { shot: Some(shot), headline, named, told, ..Focus::default() };
             (self.sentence_us, self.is_outdated) = (0, false);
         }
         let reports = self.focus.shot.iter().flat_map(|it| &it.reports);
@@ -101,22 +102,25 @@ impl Lab {
 
     /// Summarises the run as the overview shows it.
     pub(crate) fn summary<'a>(&'a self, run: &'a RunView<'a>) -> RunSummary<'a> {
-        if self.follows_topic() {
-            let event = self.event.filter(|_| !self.running);
+        let mut summary = if self.follows_topic() {
+            let event = if self.running { None } else { self.event };
             RunSummary {
                 narration: self.pacing.narrator.narration.as_ref(),
                 ..RunSummary::focused(run, &self.pacing.follower.focus, event, self.running)
             }
         } else {
             RunSummary::read(run)
-        }
+        };
+        summary.subject = self.subject_of(&summary.assessment, summary.topic);
+        summary
     }
 
-    fn read_headline(&self) -> Headline {
-        let (session, standing) = (&self.session, &self.session.active_findings());
+    pub(super) fn with_summary<T>(&self, read: impl FnOnce(RunSummary<'_>) -> T) -> T {
+        let session = &self.session;
+        let standing = &session.active_findings();
         let run =
             RunView { session, scene: &self.scene, standing, faults: &self.faults, chains: &[] };
-        Headline::read(&self.summary(&run))
+        read(self.summary(&run))
     }
 
     fn place(&self) -> (Instant, u64, usize) {
@@ -188,7 +192,9 @@ impl Lab {
             _ => shown_us >= READING_US && !is_result_near,
         };
         if !has_sentence || is_due {
-            let headline = Some(self.read_headline());
+            let (headline, named) = self
+                .with_summary(|summary| (Some(Headline::read(&summary)), summary.subject.finding));
+            self.pacing.follower.focus.named = named;
             if headline != self.pacing.follower.focus.headline {
                 (self.pacing.follower.focus.headline, self.pacing.follower.headline_us) =
                     (headline, 0);

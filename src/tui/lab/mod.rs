@@ -6,6 +6,7 @@ pub mod auto_speed;
 pub mod build_control_hints;
 pub(crate) mod choose_overview;
 mod clock;
+mod comparison;
 pub mod comparison_run;
 mod course_task;
 mod experiments;
@@ -20,9 +21,12 @@ mod manual;
 mod narrator;
 mod panes;
 pub mod playback_speed;
+pub(crate) mod questions;
+mod recap;
 pub mod remedy_search;
 mod saved;
 pub mod status_line;
+mod subject;
 mod time_travel;
 mod waiting;
 
@@ -48,6 +52,7 @@ use crate::causes::{CauseAnalysis, Chain};
 use crate::faults;
 use crate::lab::assessment::Assessment;
 use crate::lab::incidents::Incident;
+use crate::lab::subject::Subject;
 use crate::lab::{Fault, FaultStatus, Kind, Origin, RUN_MAX, Session, incidents};
 use crate::oracles::Severity;
 use crate::oracles::{Finding, Signal};
@@ -125,6 +130,8 @@ pub struct Lab {
     pub news: StatusLine,
     /// The comparison run, if any: a copy of this run with one change, shown side by side.
     pub other: Option<Box<ComparisonView>>,
+    /// What that comparison is about.
+    compared: comparison::Compared,
     /// The node, client or monitor whose point of view is shown instead of the true state of the
     /// system, if any.
     pub watcher: Option<Viewpoint>,
@@ -219,6 +226,7 @@ impl Lab {
             healed_just_now: false,
             news: StatusLine::default(),
             other: None,
+            compared: comparison::Compared::default(),
             watcher: None,
             asked: Vec::new(),
             guide: None,
@@ -294,6 +302,7 @@ impl Lab {
         self.running
             || self.jump.is_some()
             || self.pacing.narrator.is_searching()
+            || self.why.is_waiting
             || self.inquiry.is_some()
             || self.attribution.is_busy()
             || self.seeks_help()
@@ -395,7 +404,7 @@ impl Lab {
             // blamed. If the user asked about one of those, it has another cause, so start a new
             // analysis.
             if let Some(rest) = rest
-                && self.finding_in_question().is_some_and(|asked| rest.holds(&asked))
+                && self.why.questions.open_question().is_some_and(|open| rest.holds(&open.asked))
             {
                 self.chains[0].failures.retain(|failure| !rest.holds(failure));
                 self.inquiry = Some(CauseAnalysis::of_rest(&self.session, &rest));
@@ -410,11 +419,15 @@ impl Lab {
         }
     }
 
+    pub(super) fn is_explained_here(&self) -> bool {
+        self.why.moment == Some((self.session.clock(), self.session.digest()))
+    }
+
     /// Drops the explanations of any other moment. Their counts, and even their causes, may have
     /// changed since.
     pub(super) fn forget_outdated_explanations(&mut self) {
-        let here = Some((self.session.clock(), self.session.digest()));
-        if std::mem::replace(&mut self.why.moment, here) != here {
+        if !self.is_explained_here() {
+            self.why.moment = Some((self.session.clock(), self.session.digest()));
             (self.chains, self.why.briefs) = (Vec::new(), Vec::new());
             (self.inquiry, self.helps) = (None, None);
         }
@@ -471,20 +484,14 @@ impl Lab {
     /// Prefers the one raised at the selected trace record, then the one that the overview shows,
     /// then the latest failure, and then the last error.
     pub fn finding_in_question(&self) -> Option<Finding> {
-        let raised = || self.session.signals().filter_map(raised);
-        let selected = raised().find(|finding| Some(finding.event) == self.event);
         let run = Assessment::with_scene(&self.session, &self.scene);
-        if selected.is_none()
-            && let Some(abort) = run.abort()
-        {
-            return Some(abort);
-        }
-        selected
-            .or(run.stale_leader_finding())
-            .or(run.main_finding())
-            .or_else(|| run.last_failure())
-            .or_else(|| raised().last())
-            .cloned()
+        let current = self.selected_finding().cloned().or_else(|| self.subject().question(&run));
+        current.or_else(|| Subject::default().question(&run))
+    }
+
+    pub(crate) fn selected_finding(&self) -> Option<&Finding> {
+        let mut raised = self.session.signals().filter_map(Signal::raised);
+        raised.find(|finding| Some(finding.event) == self.event)
     }
 
     /// Writes the run's new milestones (elections, faults, errors and failures) to the program's
@@ -508,12 +515,5 @@ impl Lab {
     /// Skips logging for all trace records so far, for example after switching branches.
     pub(super) fn mark_all_logged(&mut self) {
         self.first_unlogged = self.session.next_record();
-    }
-}
-
-fn raised(signal: &Signal) -> Option<&Finding> {
-    match signal {
-        Signal::Raised(finding) => Some(finding),
-        Signal::Cleared { .. } => None,
     }
 }

@@ -4,6 +4,7 @@ use super::Lab;
 use crate::lab::trace_queries::key_events;
 use crate::lab::{RUN_MAX, Seek};
 use crate::sim::{Instant, Span};
+use crate::tui::overview::focus::Narration;
 
 /// How far one key press looks for an event that matters, in simulated time and in steps.
 const SEARCH_MAX: (Span, u32) = (Span::secs(5), 20_000);
@@ -16,6 +17,9 @@ const PLAY_OUT: Span = Span::secs(1);
 impl Lab {
     /// Skips ahead if the run is playing a fault that is too new to have had its effect.
     pub(crate) fn play_out_injection(&mut self) {
+        if self.pacing.narrator.narration.as_ref().is_some_and(Narration::has_verdict) {
+            return;
+        }
         let end = self.pacing.last_injection.map(|at| at + PLAY_OUT);
         if let Some(end) = end.filter(|end| self.running && *end > self.session.clock()) {
             self.go_to(end);

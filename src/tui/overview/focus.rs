@@ -13,7 +13,7 @@ use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, RunningTime
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::event_glyphs::instant;
 
-/// The most records or findings that are searched for a topic.
+/// The most records that are searched for a topic.
 const SEARCH_MAX: usize = 200;
 
 #[derive(Clone, Debug, Default)]
@@ -26,6 +26,8 @@ pub(crate) struct Focus {
     pub last_diagram: Option<(Instant, Diagram)>,
     /// The headline that is being read.
     pub headline: Option<Headline>,
+    /// The finding that it names.
+    pub named: Option<Finding>,
     /// Whether the clock is on its way to a verdict or a scheduled fault.
     pub is_hurrying: bool,
 }
@@ -94,13 +96,6 @@ impl<'a> RunSummary<'a> {
         let is_of_event =
             |topic: &Topic| event.is_none_or(|id| topics::of(run.session, id) == *topic);
         summary.topic = summary.shot().map(Shot::topic).or(shown.filter(is_of_event));
-        // Of several findings of one kind, the headline names the one in the picture.
-        if let State::Unsafe(finding) | State::Ongoing(finding) = &mut summary.assessment.state {
-            let others = run.standing.iter().copied().filter(|it| it.property == finding.property);
-            let alike = std::iter::once(*finding).chain(others);
-            let is_shown = |it: &&Finding| Some(topics::of(run.session, it.event)) == summary.topic;
-            *finding = alike.take(SEARCH_MAX).find(is_shown).unwrap_or(finding);
-        }
         summary
     }
 

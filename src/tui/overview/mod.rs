@@ -8,11 +8,13 @@
 
 mod client_status;
 pub mod cluster;
+pub(crate) mod contrast;
 pub(crate) mod details;
 
 pub(crate) mod focus;
 pub mod footer;
 pub mod headline;
+pub(crate) mod illustration;
 pub(crate) mod lane_chart;
 mod latency_chart;
 pub(crate) mod lesson_figure;

@@ -7,6 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::client_status;
+use super::contrast::Runs;
 use super::headline::Headline;
 use super::headline::layout::{Aside, wrap_explanation};
 use super::summary::RunSummary;
@@ -111,13 +112,21 @@ pub fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    draw_with_buttons(lanes, text, options, controls, area, buf, hits);
+    let summaries: Vec<RunSummary<'_>> =
+        lanes.iter().map(|lane| RunSummary::read(&lane.moment)).collect();
+    draw_with_buttons(
+        &Runs { lanes, summaries: &summaries, caption: text },
+        options,
+        controls,
+        area,
+        buf,
+        hits,
+    );
 }
 
 /// Like `draw`, and returns the keys that can be clicked.
 pub(crate) fn draw_with_buttons(
-    lanes: &[Lane<'_>],
-    text: &str,
+    runs: &Runs<'_>,
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
     area: Rect,
@@ -127,14 +136,13 @@ pub(crate) fn draw_with_buttons(
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let summaries: Vec<RunSummary<'_>> =
-        lanes.iter().map(|lane| RunSummary::read(&lane.moment)).collect();
+    let Runs { lanes, summaries, caption } = *runs;
     let Some(first) = summaries.first() else { return Vec::new() };
     let mut rows = RowAllocator { remaining: area };
     draw_header(first, options, controls, rows.top(1), buf);
     let mut buttons = draw_key_hints(controls, options, rows.bottom(1), buf);
     buttons.extend(super::draw_class_bar(first.moment.faults, options, controls, &mut rows, buf));
-    let notice = controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(text);
+    let notice = controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(caption);
     draw_notice(Some(notice), options, &mut rows, buf);
     let is_side_by_side = area.width / lanes.len() as u16 >= RUN_WIDTH_MIN;
     if is_side_by_side && controls.picture == Picture::Cluster {
@@ -144,14 +152,14 @@ pub(crate) fn draw_with_buttons(
             (super::lane_chart::height(area) - 1).max(super::lane_chart::HEIGHT_MIN)
         };
 
-        draw_lanes(&summaries, options, rows.bottom(height), buf, hits);
+        draw_lanes(summaries, options, rows.bottom(height), buf, hits);
     }
-    draw_runs(lanes, &summaries, options, controls.picture, rows.remaining, buf, hits);
+    draw_runs(lanes, summaries, options, controls.picture, rows.remaining, buf, hits);
     buttons
 }
 
 /// Draws each run's faults, errors and failures, all on the time axis of the first run.
-fn draw_lanes(
+pub(super) fn draw_lanes(
     summaries: &[RunSummary<'_>],
     options: &ViewOptions<'_>,
     area: Rect,
@@ -211,17 +219,30 @@ fn draw_runs(
         }
         return options.theme.finish(buf.area, buf);
     }
-    for (place, (lane, summary)) in (0..).zip(lanes.iter().zip(summaries)) {
-        let at = Rect { x: area.x + place * (wide + 1), width: wide, ..rows.remaining };
-        if place > 0 {
-            let mut canvas = Canvas { buf, theme: options.theme, area };
-            (at.y..at.bottom()).for_each(|y| {
-                canvas.glyph(at.x - 1, y, '│', StyleRole::Border);
-            });
-        }
+    for ((lane, summary), at) in lanes.iter().zip(summaries).zip(divide(area, count, options, buf))
+    {
         draw_column(lane.name, summary, options, picture, at, buf, hits);
     }
     options.theme.finish(buf.area, buf);
+}
+
+/// Draws the lines between `count` columns, and returns the columns.
+pub(super) fn divide(
+    area: Rect,
+    count: u16,
+    options: &ViewOptions<'_>,
+    buf: &mut Buffer,
+) -> Vec<Rect> {
+    let width = (area.width + 1) / count - 1;
+    let columns: Vec<Rect> =
+        (0..count).map(|place| Rect { x: area.x + place * (width + 1), width, ..area }).collect();
+    let mut canvas = Canvas { buf, theme: options.theme, area };
+    for column in &columns[1..] {
+        for y in area.y..area.bottom() {
+            canvas.glyph(column.x - 1, y, '│', StyleRole::Border);
+        }
+    }
+    columns
 }
 
 /// Draws a single run in the space below a lesson: its headline, explanation and, if there is room,
@@ -373,11 +394,28 @@ pub(super) fn put_fitting<T: AsRef<str>>(
 
 /// Returns a style and a summary of the run's request counts, as alternative texts from longest to
 /// shortest.
-fn request_totals(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
-    let slowest = summary.moment.session.panel().truth().history().totals().slowest;
+pub(super) fn request_totals(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
+    let (style, totals) = totals_since(summary);
+    if summary.since == Instant::ZERO {
+        return (style, totals);
+    }
+    // Prompt responses are no good news beside a violation.
+    let is_unsafe = style == StyleRole::Healthy && summary.assessment.violation().is_some();
+    let dated = totals.iter().map(|text| format!("since {}: {text}", summary.when(summary.since)));
+    (if is_unsafe { StyleRole::Muted } else { style }, dated.chain(totals.clone()).collect())
+}
+
+fn totals_since(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
+    let session = summary.moment.session;
+    let slowest = if summary.since == Instant::ZERO {
+        session.panel().truth().history().totals().slowest
+    } else {
+        let latencies = session.requests().latencies(summary.since, session.next_record());
+        latencies.into_iter().map(|(_, latency)| latency).max().unwrap_or_default()
+    };
     let slowest = format_over_bound(slowest, summary.calls.promised);
     let requests = |number: u32| styled_row::count(number as usize, "request");
-    let counts = summary.assessment.counts_since(Instant::ZERO);
+    let counts = summary.assessment.counts_since(summary.since);
     let gave_up = fate(counts);
     match (counts.served(), counts.failed()) {
         (0, 0) if !summary.assessment.cluster.has_clients => (StyleRole::Muted, Vec::new()),
@@ -385,6 +423,10 @@ fn request_totals(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
         (0, failed) => {
             (StyleRole::Failure, vec![format!("{} {gave_up}, 0 completed", requests(failed))])
         }
+        (done, 0) if counts.wrong() > 0 => (
+            StyleRole::Failure,
+            vec![format!("{done} completed, {} of them wrong", counts.wrong())],
+        ),
         (done, 0) => {
             let long = format!("{} completed, slowest {slowest}", requests(done));
             (StyleRole::Healthy, vec![long, format!("{done} completed, slowest {slowest}")])

@@ -27,6 +27,16 @@ fn playback_status(lab: &Lab) -> String {
 
 /// Lists those of the lab's keys that matter now. The help has the others.
 fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
+    if lab.judged_comparison().is_some() {
+        let keys = [
+            (Action::Run.into(), "play both on"),
+            (Action::Compare.into(), "change"),
+            (Action::Why.into(), "why"),
+        ];
+        let hints =
+            keys.map(|(command, label)| key_hint(context.hints().names(command).take(1), label));
+        return hints.into_iter().flatten().collect();
+    }
     let is_comparing = lab.other.is_some();
     let shows_levels = lab.picture == Picture::ServiceLevels;
     let keys: [(bool, Command, &str); 10] = [

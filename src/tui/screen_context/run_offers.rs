@@ -74,13 +74,19 @@ pub(crate) const INCIDENT_TERMS: [(&str, &str); 4] = [
 ];
 
 pub(crate) fn of_explanation(lab: &Lab) -> Vec<Offer> {
-    match (lab.explanation(), lab.why.cursor.shows_details) {
+    match (lab.selected_sentence(), lab.why.cursor.shows_details) {
         (None, _) => Vec::new(),
         (_, true) => vec![Offer::new(&UP_DOWN, "scroll", "Scrolls the page.")],
         (_, false) => {
             let open = Offer::new(&[Command::OPEN], "go there", "Shows the run at that moment.");
+            let page = Offer::new(
+                &[Action::NextPane.into()],
+                "next page",
+                "Goes from the steps to their causes, and to the run's other failures.",
+            );
             let offers = [
                 Some(Offer::new(&UP_DOWN, "select", "Selects a sentence, and shows its evidence.")),
+                (lab.why.questions.count() > 1).then_some(page),
                 lab.guide.is_none().then_some(open),
                 Some(Offer::new(
                     &[Action::Details.into()],

@@ -66,7 +66,7 @@ fn contradicted_read(context: &Context<'_>) -> Option<Said> {
         let statement = format!(
             "the writes of {newer} and {own} overlapped, and the reads disagree on which came last: {first} reads {newer}, and {second} {own}"
         );
-        return Some(Said::new("Why do two reads disagree?".to_owned(), statement));
+        return Some(Said::new("Why is one of two reads stale?".to_owned(), statement));
     }
     let question = format!("Why did {client} read an old value?");
     Some(Said::new(question, format!("{client} reads {}, although {although}", name(value))))

@@ -15,6 +15,10 @@ use crate::sim::{Address, DecisionKind as D, EventKind, ProtocolEvent as P, Reco
 
 /// The most time that is skipped for a clearer lie.
 const SKIP_MAX: Span = Span::secs(1);
+/// The most hops from a proposal to its decision, if no timeout comes between them.
+const ROUND_HOPS: u64 = 8;
+/// A node that decides this many hops after the first has fallen behind.
+const STRAGGLER_HOPS: u64 = 2;
 
 /// The records of one sequence number, height, view or order.
 struct Instance<'a> {
@@ -309,5 +313,33 @@ pub(super) fn split_order(trace: &Trace<'_>) -> Events {
             instance.majority(one)?,
             instance.majority(other)?,
         ])
+    })
+}
+
+/// Correct nodes decide one value although they have been lied to, and if possible in `topic`.
+pub(super) fn agreement(trace: &Trace<'_>, topic: Topic) -> Option<KeyEvent> {
+    let mut instances = instances(trace);
+    instances.sort_by_cached_key(|instance| {
+        let lies = instance.lies();
+        (lies.is_empty(), !lies.iter().any(|lie| lie.is_proposal), instance.topic != topic)
+    });
+    instances.iter().find_map(|instance| {
+        let lie = instance.lies().into_iter().next()?;
+        let first = instance.decisions(lie.last.record).next()?;
+        // After a change of leader, the lie is no longer in the picture.
+        let voted = lie.last.record.at + Span(ROUND_HOPS * trace.session.hop().0);
+        if lie.is_proposal && first.at > voted && trace.cluster.voting.is_some() {
+            let last = instance.records().iter().rfind(|record| record.at <= voted)?;
+            return trace.event(last, Fact::DecideNeither { liar: lie.last.from });
+        }
+        // By the time that a straggler decides, the others have forgotten the instance.
+        let end = first.at + Span(STRAGGLER_HOPS * trace.session.hop().0);
+        let decisions: Vec<&Record> =
+            instance.decisions(lie.last.record).filter(|record| record.at <= end).collect();
+        let nodes = distinct(decisions.iter().filter_map(|record| record.who));
+        if nodes.len() < 2 {
+            return None;
+        }
+        trace.event(decisions.last()?, Fact::Agree { nodes, liar: lie.last.from })
     })
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{CANDIDATES_MAX, Events};
-use crate::lab::walkthrough::Fact;
 use crate::lab::walkthrough::trace::{Records, Trace, distinct};
+use crate::lab::walkthrough::{Fact, KeyEvent};
 use crate::sim::{EventKind, ProtocolEvent as P, Record, StoredVersion};
 
 fn stores(records: Records<'_>) -> impl Iterator<Item = (&Record, StoredVersion)> {
@@ -60,4 +60,15 @@ pub(super) fn forgery(trace: &Trace<'_>) -> Events {
             trace.event(copies.last()?, Fact::ForgeryReaches { nodes })?,
         ])
     })
+}
+
+/// A node rejects a forgery. That is shown when it has finished its `spread` in the other run.
+pub(super) fn rejection(trace: &Trace<'_>, spread: &KeyEvent) -> Option<KeyEvent> {
+    let first = trace.since_fault().notes().find_map(|(record, note)| match *note {
+        P::Contained { from, .. } if trace.is_target(from) => {
+            trace.event(record, Fact::SeesThrough { sender: from })
+        }
+        _ => None,
+    })?;
+    Some(KeyEvent { at: first.at.max(spread.at), ..first.about(spread.topic) })
 }

@@ -6,6 +6,7 @@
 mod byzantine;
 mod classes;
 mod clients;
+mod counterparts;
 mod detectors;
 mod failover;
 mod gossip;
@@ -17,6 +18,7 @@ mod registers;
 mod transactions;
 
 pub(super) use classes::of_class;
+pub(super) use counterparts::instead_of;
 pub(super) use recovery::after_repair;
 use serde::Deserialize;
 

@@ -1,11 +1,14 @@
 //! Registers without a leader: single-decree Paxos and the quorum store.
 
+use std::cmp::Reverse;
+
 use super::{CANDIDATES_MAX, Events};
 use crate::faults::FaultSpec;
 use crate::lab::following::Topic;
-use crate::lab::walkthrough::Fact;
 use crate::lab::walkthrough::trace::{Message, Records, Trace, distinct};
+use crate::lab::walkthrough::{Fact, KeyEvent};
 use crate::protocols::message_facts::{Payload, Phase, Tally};
+use crate::sim::collections::Sort;
 use crate::sim::{
     Address, ClientReport, CrashDurability, DecisionKind as D, EventKind, Op, Outcome,
     ProcessState, ProtocolEvent as P, Record,
@@ -118,7 +121,10 @@ pub(super) fn overlap(trace: &Trace<'_>) -> Events {
 /// A write has a lower timestamp than an older one. It is acknowledged, but never stored or read.
 pub(super) fn lost_write(trace: &Trace<'_>) -> Events {
     trace.violations().next()?;
-    writes_and_reads(trace).find_map(|WriteAndRead { value, put, ack, response, replies }| {
+    // The picture pairs a read with the last write before it.
+    let mut pairs: Vec<WriteAndRead<'_>> = writes_and_reads(trace).collect();
+    pairs.order_by_key(|pair| (pair.response.record.id, Reverse(pair.ack.record.id)));
+    pairs.into_iter().find_map(|WriteAndRead { value, put, ack, response, replies }| {
         let Outcome::Read(Some(older)) = response.detail.answers()? else { return None };
         let copy = replies.iter().map(|it| it.facts()).find(|it| it.value() == Some(older))?;
         let is_older = trace.all().up_to(put.record).iter().any(|it| returned(it) == Some(older));
@@ -132,4 +138,12 @@ pub(super) fn lost_write(trace: &Trace<'_>) -> Events {
             trace.event(response.record, Fact::ReadsOlder { value, older })?,
         ])
     })
+}
+
+/// A read returns what has just been written, and if possible the value `wanted`.
+pub(super) fn kept_write(trace: &Trace<'_>, wanted: u64) -> Option<KeyEvent> {
+    let kept = writes_and_reads(trace)
+        .filter(|pair| pair.response.detail.answers() == Some(Outcome::Read(Some(pair.value))));
+    let pair = kept.min_by_key(|pair| pair.value != wanted)?;
+    trace.event(pair.response.record, Fact::ReadsNew { value: pair.value })
 }

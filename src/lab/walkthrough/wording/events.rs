@@ -335,6 +335,21 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
         F::GivesUpUnnoticed { member } => {
             format!("client {who} gives up on a request, yet no peer suspects {member}")
         }
+
+        F::DecidesOther { value, peer, peers_value } => {
+            format!("{peer} decides {}, but {who} decides {}", name(peers_value), name(value))
+        }
+        F::Agree { nodes, liar } => format!("{liar} lies, but {} the same", doing(nodes, "decide")),
+        F::DecideNeither { liar } => {
+            format!("{liar} has proposed two values, and neither is decided")
+        }
+        F::ReadsNew { value } => {
+            format!("a later read returns the new {}: the write is kept", written(value))
+        }
+        F::StaysLeader { leader } => {
+            format!("{leader} is still the {}", findings::leader_title(session))
+        }
+        F::IsSpared { member } => format!("no member has declared {member} dead"),
     }
 }
 

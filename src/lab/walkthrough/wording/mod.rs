@@ -3,9 +3,11 @@
 //! A line of the headline has room for 64 characters on the smallest screen.
 
 mod conclusion;
+mod defences;
 mod events;
 
 pub(crate) use conclusion::{remark, verdict};
+pub(crate) use defences::{containment, reading};
 pub(crate) use events::sentence;
 
 use crate::lab::text::fault_descriptions;

@@ -1,8 +1,6 @@
 //! Opens the panel that explains why an error or failure happened, and acts on its suggestions.
 
-use std::collections::BTreeSet;
-
-use crate::causes::{Brief, CauseAnalysis, Chain, contained, episodes, explain_pending_request};
+use crate::causes::{Brief, CauseAnalysis, Chain, Episode, explain_pending_request};
 use crate::lab::Seek;
 use crate::lab::assessment::Assessment;
 use crate::oracles::{Finding, Severity, Subject};
@@ -12,10 +10,10 @@ use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::{Explained, WhyCursor};
+use crate::tui::lab::questions::{Question, Questions};
 use crate::tui::lab::remedy_search::RemedySearch;
 
-/// Starts the cause analysis of the selected or current error or failure, and opens the panel that
-/// explains it.
+/// Opens the explanation of the selected error or failure, or else of the subject.
 pub(crate) fn open(state: &mut State) {
     let is_open = matches!(state.over, Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return };
@@ -28,49 +26,75 @@ pub(crate) fn open(state: &mut State) {
     if !is_prompted {
         lab.play_out_injection();
     }
-    if lab.jump.is_some() {
-        // `refresh` opens the explanation when the run has got there.
-        (lab.chains, lab.inquiry, lab.helps) = (Vec::new(), None, None);
-        state.over = Some(Overlay::Why);
-        return;
-    }
-    lab.forget_outdated_explanations();
-    lab.why.cursor = WhyCursor::default();
+    let subject = lab.subject();
     // The panel covers the cluster, so the run must not go on behind it. A lesson keeps control.
     lab.running &= lab.guide.is_some();
-    let finding = lab.finding_in_question();
-    if !is_prompted && let Some((chain, brief)) = explain_pending_request(lab, finding.as_ref()) {
-        lab.chains.retain(|chain| !explain_pending_request::is_of_one(chain));
-        lab.why.briefs.retain(|it| lab.chains.iter().any(|chain| chain.finding == it.finding));
-        lab.why.briefs.push(Explained::new(lab.session(), chain.finding.clone(), brief));
-        (lab.inquiry, lab.helps) = (None, None);
-        lab.chains.insert(0, chain);
-        state.over = Some(Overlay::Why);
-        return;
-    }
-    // If the run has no error or failure to explain, use the latest error that a fault-tolerance
-    // mechanism masked.
-    let held = || contained(lab.session(), &BTreeSet::new()).pop().map(|episode| episode.finding);
-    let Some(finding) = finding.or_else(held) else {
-        if lab.faults.is_empty() {
-            lab.running |= lab.why.resumes;
-            return state.say("nothing has gone wrong yet");
+    lab.why.is_waiting = lab.is_subject_pending();
+    if lab.why.is_waiting {
+        // `refresh` opens the explanation when the run has got there.
+        lab.why.questions = Questions::default();
+        forget_causes(lab);
+    } else {
+        lab.forget_outdated_explanations();
+        let run = Assessment::with_scene(&lab.session, &lab.scene);
+        lab.why.questions = Questions::about(&run, &subject, lab.selected_finding());
+        let may_be_pending = subject.finding.is_none() && subject.steps().is_empty();
+        if !(may_be_pending && open_pending_request(lab)) {
+            if lab.why.questions.count() == 0 && lab.faults.is_empty() {
+                lab.running |= lab.why.resumes;
+                return state.say("nothing has gone wrong yet");
+            }
+            answer(lab);
         }
-        (lab.chains, lab.inquiry, lab.helps) = (Vec::new(), None, None);
-        state.over = Some(Overlay::Why);
-        return;
-    };
+    }
+    state.over = Some(Overlay::Why);
+}
 
-    // Analyse `finding` together with its episode, the group of related failures that contains it.
-    // A failed request is usually one of many with the same cause.
-    let found = episodes(lab.session()).into_iter().find(|episode| {
-        episode.finding.same(&finding) || episode.also.iter().any(|also| also.same(&finding))
-    });
-    let asked = finding.clone();
-    let (finding, also) = match found.filter(|_| !is_prompted) {
-        Some(episode) => (episode.finding, episode.also),
-        None => (finding, Vec::new()),
+fn forget_causes(lab: &mut Lab) {
+    lab.chains.clear();
+    lab.inquiry = None;
+    lab.helps = None;
+}
+
+/// Makes a request that is still waiting the only page. Returns whether there is one to explain.
+fn open_pending_request(lab: &mut Lab) -> bool {
+    let asked = lab.why.questions.open_question().map(|question| &question.asked);
+    let Some((chain, brief)) =
+        explain_pending_request(lab, asked.filter(|finding| finding.is_from_oracle()))
+    else {
+        return false;
     };
+    lab.why.questions = Questions::default();
+    lab.why.cursor = WhyCursor::default();
+    lab.chains.retain(|chain| !explain_pending_request::is_of_one(chain));
+    lab.why.briefs.retain(|known| lab.chains.iter().any(|chain| chain.finding == known.finding));
+    lab.why.briefs.push(Explained::new(lab.session(), chain.finding.clone(), brief));
+    lab.inquiry = None;
+    lab.helps = None;
+    lab.chains.insert(0, chain);
+    true
+}
+
+/// Goes on to the next page, and from the last one to the first.
+fn turn_page(lab: &mut Lab) {
+    let questions = &mut lab.why.questions;
+    let before = questions.open_question().map(|question| question.asked.clone());
+    questions.page = (questions.page + 1) % questions.count();
+    if questions.open_question().map(|question| &question.asked) == before.as_ref() {
+        lab.why.cursor = WhyCursor::default();
+    } else {
+        forget_causes(lab);
+        answer(lab);
+    }
+}
+
+/// Starts the cause analysis for the open page.
+fn answer(lab: &mut Lab) {
+    lab.why.cursor = WhyCursor::default();
+    let Some(Question { asked, episode }) = lab.why.questions.open_question().cloned() else {
+        return forget_causes(lab);
+    };
+    let Episode { finding, also, .. } = episode;
     // Reuse an explanation of this same moment, if there is one. Prefer one that covers the failure
     // that the user asked about. Otherwise accept one for the group of related failures.
     let covers_failure = |chain: &Chain| chain.failures.iter().any(|failure| failure.same(&asked));
@@ -90,7 +114,6 @@ pub(crate) fn open(state: &mut State) {
         }
         _ => lab.inquiry = Some(CauseAnalysis::of_episode(lab.session(), &finding, &also)),
     }
-    state.over = Some(Overlay::Why);
 }
 
 /// Closes the explanation, and resumes the run if that was playing.
@@ -104,11 +127,14 @@ pub(crate) fn close(state: &mut State) {
 /// Keeps the open explanation panel up to date while the run continues. It switches to an error
 /// when the first one occurs, and from an error to a failure when one occurs.
 pub(crate) fn refresh(state: &mut State) {
-    let Some(lab) = state.shown_lab().filter(|lab| lab.inquiry.is_none() && lab.jump.is_none())
+    let Some(lab) =
+        state.shown_lab().filter(|lab| lab.inquiry.is_none() && !lab.is_subject_pending())
     else {
         return;
     };
     let is_outdated = match lab.chains.first() {
+        _ if lab.why.is_waiting => true,
+        _ if lab.is_explained_here() => false,
         None => lab.finding_in_question().is_some(),
         Some(chain) if explain_pending_request::is_of_one(chain) => {
             let mut open = lab.session().panel().truth().history().open();
@@ -153,13 +179,18 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     true
 }
 
-/// Selects a sentence, goes to its moment, or shows or scrolls the counts and times. Returns whether
+/// Selects a page or a sentence, goes to its moment, or shows or scrolls the counts and times. Returns whether
 /// the action was handled.
 fn select_step(state: &mut State, action: Action) -> bool {
     let Some(lab) = state.shown_lab() else { return false };
-    let Some(explained) = lab.explanation() else { return false };
-    let (selected, lines) = (explained.selected(lab.why.cursor), &explained.brief.lines);
-    let (at, last) = (lines[selected].at, lines.len() - 1);
+    if action == Action::NextPane && lab.why.questions.count() > 0 {
+        turn_page(lab);
+        return true;
+    }
+    let Some(selected) = lab.selected_sentence() else { return false };
+    let sentences = lab.sentences();
+    let at = sentences[selected].at;
+    let last = sentences.len() - 1;
     let here = WhyCursor { scroll: 0, ..lab.why.cursor };
     match (action, here.shows_details) {
         (Action::Details, _) | (Action::Back, true) => {

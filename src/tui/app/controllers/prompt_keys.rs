@@ -8,7 +8,6 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
-use crate::tui::lab::comparison_run::ComparisonView;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::startup_options::Start;
 
@@ -45,15 +44,9 @@ pub(crate) fn choose(state: &mut State, place: usize) {
         Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, place),
         Some(Overlay::Prompt(Prompt::Other { items, .. })) => {
             let Some(lab) = &mut state.lab else { return };
-            let other =
-                items.get(place).and_then(|item| ComparisonView::begin(item, lab.session()));
-            match other {
-                Some(other) => {
-                    lab.other = Some(Box::new(other));
-                    // The slide comes back unchanged, so nothing is lost if its run goes on.
-                    lab.running |= state.show.is_some() && lab.is_stopped();
-                    lab.note_comparison();
-                }
+            match items.get(place).and_then(|item| lab.open_comparison(item)) {
+                // The slide comes back unchanged, so nothing is lost if its run goes on.
+                Some(()) => lab.running |= state.show.is_some() && lab.is_stopped(),
                 None => state.say("That comparison is no longer available."),
             }
         }
@@ -167,6 +160,7 @@ pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
     let Some(lab) = &state.lab else { return };
     let (scenario, name) = (lab.session().scenario().clone(), lab.name.clone());
     let seed = seed.unwrap_or(lab.session().seed());
+    let tried = lab.classes_to_carry_over();
     let (was_manual, shows_stage) = (lab.is_stopped(), lab.manual.shows_stage);
     let run = match lab.session().custom_protocol() {
         Some(custom) => {
@@ -179,6 +173,11 @@ pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
         Some(player) => Start::Incident { incident: player.incident, run: Box::new(run) },
         None => run,
     });
+    if let Some(tried) = tried
+        && let Some(lab) = state.shown_lab()
+    {
+        lab.go_on_after(tried);
+    }
     if let Some(lab) = state.shown_lab().filter(|_| was_manual) {
         lab.manual.shows_stage = shows_stage;
         // A script stops the clock by itself.

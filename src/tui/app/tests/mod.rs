@@ -13,6 +13,7 @@ mod moments;
 mod routes;
 mod stage;
 mod stories;
+mod subjects;
 mod tour_tests;
 mod waiting;
 mod witness;
@@ -181,10 +182,10 @@ impl<'a> Run<'a> {
 
     fn check_why(&mut self) {
         super::update(&mut self.state, Action::Why);
-        while self.lab().inquiry.is_some() {
+        while self.lab().why.is_waiting || self.lab().inquiry.is_some() {
             super::tick(&mut self.state, 0, &mut || true);
         }
-        if self.lab().explanation().is_some() {
+        if self.lab().selected_sentence().is_some() {
             super::update(&mut self.state, Action::Details);
         }
         let (frame, mut found) = (Frame::of(&self.state, (120, 36)), Contradictions::default());

@@ -114,14 +114,14 @@ impl<'a> Run<'a> {
         run
     }
 
-    fn wait(&mut self, frames: usize) {
+    pub(super) fn wait(&mut self, frames: usize) {
         self.lab().limits.attribution_events = 0;
         (0..frames).for_each(|_| tick(&mut self.state, FRAME_US, &mut || false));
         self.state.toast = None;
     }
 
     /// Returns the headline as one line, and the keys and the text of the hint.
-    fn read(&self) -> [String; 3] {
+    pub(super) fn read(&self) -> [String; 3] {
         let text = Screen::of(self, SMALL).text();
         let rows: Vec<&str> = text.lines().collect();
         let headline =
@@ -131,7 +131,7 @@ impl<'a> Run<'a> {
     }
 
     /// Waits for a hint with keys, hesitates, and presses them. Returns the hint.
-    fn obey(&mut self, hesitation: usize) -> String {
+    pub(super) fn obey(&mut self, hesitation: usize) -> String {
         for _ in 0..5 * SECOND {
             self.wait(usize::from(self.read()[1].is_empty()));
         }
@@ -142,8 +142,15 @@ impl<'a> Run<'a> {
         hint
     }
 
+    /// Agrees to lose the run, if the lab asks.
+    pub(super) fn confirm(&mut self) {
+        if self.state.over.is_some() {
+            input(&mut self.state, Code::Enter);
+        }
+    }
+
     /// Plays until a hint offers keys. Returns the numbered sentences, and calls `check` as each appears.
-    fn listen(&mut self, mut check: impl FnMut(&Session, &str)) -> Vec<String> {
+    pub(super) fn listen(&mut self, mut check: impl FnMut(&Session, &str)) -> Vec<String> {
         let mut told = Vec::new();
         for _ in 0..15 * SECOND / 2 {
             self.wait(2);
@@ -220,6 +227,7 @@ fn follow(name: &str, seed: u64, (hesitation, is_real_time): (usize, bool)) {
     }
     let tried = run.lab().injected_classes();
     if run.obey(1).starts_with("Heal") {
+        run.confirm();
         run.obey(1);
     }
     assert!(run.lab().injected_classes().len() > tried.len(), "{}: {:?}", run.name, run.read());

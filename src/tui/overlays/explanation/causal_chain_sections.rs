@@ -188,6 +188,9 @@ fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     if chain.is_some_and(|it| it.finding.is_repeated_work()) {
         return (format!("{none}, but any side effect has happened twice"), Vec::new());
     }
+    if run.violation().is_some() && run.cluster.has_clients {
+        return (format!("{none}: no client has noticed the violation"), Vec::new());
+    }
     if let Some(class) = earlier {
         return (format!("{none}. The earlier {class} is over"), Vec::new());
     }

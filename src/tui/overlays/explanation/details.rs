@@ -3,6 +3,7 @@
 use super::GUTTER;
 use super::causal_chain_sections::{Section, sections};
 use crate::causes::{Chain, explain_pending_request};
+use crate::lab::walkthrough::wording;
 use crate::tui::input::action::Action;
 use crate::tui::lab::Lab;
 use crate::tui::lab::remedy_search::NO_FIX;
@@ -111,6 +112,12 @@ pub(super) fn rows(context: &Context<'_>, lab: &Lab, width: usize) -> Vec<(Style
     let mut all: Vec<Paragraph> = sections(lab, chain).into_iter().flat_map(paragraphs).collect();
     if let Some(chain) = chain {
         all.extend(conclusion(lab, chain).into_iter().chain(fixes(context, lab, chain)));
+    } else if let Some(containment) = lab.why.questions.untold_containment() {
+        let text = wording::containment(lab.session(), containment);
+        all.push(Paragraph {
+            gutter: Some("CONTAINED".to_owned()),
+            ..Paragraph::new(StyleRole::Contained, text)
+        });
     }
     all.iter()
         .flat_map(|it| it.rows(context, width).into_iter().map(|row| (it.style, row)))

@@ -8,12 +8,13 @@ mod evidence;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::causes::{CauseAnalysis, Line, Progress, Stage};
+use crate::causes::{CauseAnalysis, Progress};
+use crate::lab::Names;
 use crate::lab::text::narration::as_sentence;
+use crate::lab::walkthrough::{Link, wording};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::UP_DOWN;
 use crate::tui::lab::Lab;
-use crate::tui::lab::explained::Explained;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;
@@ -45,45 +46,63 @@ fn draw_details(context: &Context<'_>, lab: &Lab, body: Rect, canvas: &mut Canva
     scroll::draw(&rows, (first, &context.hints().hint(&UP_DOWN)), body, canvas);
 }
 
-/// Draws the sentences, and returns the row after them. `►` marks the deciding one.
-fn draw_sentences(lab: &Lab, explained: &Explained, body: Rect, canvas: &mut Canvas<'_>) -> u16 {
-    let mut lines = explained.brief.lines.clone();
-    if let Some(last) = lines.last().filter(|last| last.stage != Stage::Failure).cloned() {
-        let text = causal_chain_sections::no_failure_line(lab);
-        let text = text.map(|it| as_sentence(&it, &crate::lab::Names::default()));
-        lines.extend(text.map(|text| Line {
-            stage: Stage::Failure,
-            text,
-            is_deciding: false,
-            ..last
-        }));
+/// Lists the lines beneath the sentences, which say what has become of an error. They have no evidence.
+fn closing_lines(lab: &Lab, has_failure: bool) -> Vec<(Link, String)> {
+    let mut lines = Vec::new();
+    if let Some(containment) = lab.why.questions.untold_containment() {
+        let link = if has_failure { Link::Limit } else { Link::Containment };
+        lines.push((link, wording::containment(lab.session(), containment)));
     }
-    let (mut y, x, selected) = (body.y, body.x + GUTTER as u16, explained.selected(lab.why.cursor));
-    for (index, line) in lines.iter().enumerate() {
-        let (label, ink) = match line.stage {
-            Stage::Fault => ("FAULT", StyleRole::Active),
-            Stage::Error => ("ERROR", StyleRole::Error),
-            Stage::Failure => ("FAILURE", StyleRole::Failure),
+    if !has_failure && let Some(text) = causal_chain_sections::no_failure_line(lab) {
+        lines.push((Link::Failure, text));
+    }
+    for (_, text) in &mut lines {
+        *text = as_sentence(text, &Names::default());
+    }
+    lines
+}
+
+/// Draws the sentences, and returns the row after them. `►` marks the deciding one.
+fn draw_sentences(lab: &Lab, selected: usize, body: Rect, canvas: &mut Canvas<'_>) -> u16 {
+    let sentences = lab.sentences();
+    let closing =
+        closing_lines(lab, sentences.iter().any(|sentence| sentence.link == Link::Failure));
+    let own = sentences.iter().map(|sentence| (sentence.link, sentence.text));
+    let lines = own.chain(closing.iter().map(|(link, text)| (*link, text.as_str())));
+    let x = body.x + GUTTER as u16;
+    let mut y = body.y;
+    let mut previous = None;
+    for (index, (link, text)) in lines.enumerate() {
+        let (label, ink) = match link {
+            Link::Fault => ("FAULT", StyleRole::Active),
+            Link::Routine => ("AS USUAL", StyleRole::Muted),
+            Link::Limit => ("LIMITED", StyleRole::Contained),
+            Link::Error => ("ERROR", StyleRole::Error),
+            Link::Reaction => ("REACTION", StyleRole::Muted),
+            Link::Containment => ("CONTAINED", StyleRole::Contained),
+            Link::Failure => ("FAILURE", StyleRole::Failure),
         };
-        if index == 0 || lines[index - 1].stage != line.stage {
+        if previous.replace(link) != Some(link) {
             canvas.put(body.x, y, label, ink);
         }
-        if line.is_deciding {
+        let is_deciding = sentences.get(index).is_some_and(|sentence| sentence.is_deciding);
+        if is_deciding {
             canvas.put(x - 2, y, "►", ink);
         }
-        let style = match line.is_deciding {
+        let style = match is_deciding {
             _ if index == selected => StyleRole::Selection,
             true => StyleRole::Title,
             false => StyleRole::Text,
         };
         let at = Rect::new(x, y, body.right().saturating_sub(x), body.height);
-        y = canvas.paragraph(at, style, &line.text).y;
+        y = canvas.paragraph(at, style, text).y;
     }
     y
 }
 
 /// Says whether reruns confirmed the cause, and offers the best fix.
-fn conclusion(context: &Context<'_>, lab: &Lab, explained: &Explained) -> Vec<(StyleRole, String)> {
+fn conclusion(context: &Context<'_>, lab: &Lab) -> Vec<(StyleRole, String)> {
+    let Some(explained) = lab.explanation() else { return Vec::new() };
     let confirmed =
         lab.inquiry.is_none().then(|| (StyleRole::Text, explained.brief.confirmation.clone()));
     let search = lab.helps.as_ref().filter(|it| it.finding.same(&explained.finding));
@@ -113,11 +132,16 @@ pub(crate) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    let (width, explained) = (area.width.saturating_sub(2).min(WIDTH_MAX), lab.explanation());
+    let width = area.width.saturating_sub(2).min(WIDTH_MAX);
     let page = Rect { x: area.x + (area.width - width) / 2, width, ..area };
     let body = Rect { y: page.y + 2, height: page.height.saturating_sub(3), ..page };
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
-    let question = explained.map_or("What has the fault done?", |it| &it.brief.question);
+    let questions = &lab.why.questions;
+    let question = match (questions.open_recap(), lab.explanation()) {
+        (Some(recap), _) => &recap.question,
+        (None, Some(explained)) => &explained.brief.question,
+        (None, None) => "What has the fault done?",
+    };
     let end = canvas.put(page.x, page.y, question, StyleRole::Title) + 2;
     let compared = lab.guide.as_ref().and_then(|lesson| lesson.beside()).map(|(_, names)| names);
     let subject = match compared.as_deref() {
@@ -125,6 +149,9 @@ pub(crate) fn draw(
             format!("In the first run, {first}")
         }
         Some([_, _, ..]) => "In the first run".to_owned(),
+        _ if questions.count() > 1 => {
+            format!("page {} of {}", questions.page + 1, questions.count())
+        }
         _ => lab.session().scenario().protocol.entry().display_name().to_string(),
     };
     let x = page.right().saturating_sub(subject.chars().count() as u16);
@@ -133,27 +160,23 @@ pub(crate) fn draw(
     }
     Footer::of(context).draw(context, page, canvas.buf, drawn);
     canvas.area = body;
-    let Some(explained) = explained.filter(|_| !lab.why.cursor.shows_details) else {
-        if lab.jump.is_some() {
+    let (Some(selected), false) = (lab.selected_sentence(), lab.why.cursor.shows_details) else {
+        if lab.why.is_waiting {
             canvas.put(body.x, body.y, "Playing on, to see what it does.", StyleRole::Muted);
             return;
         }
         return draw_details(context, lab, body, &mut canvas);
     };
-    let top = draw_sentences(lab, explained, body, &mut canvas) + 1;
-    let closing = conclusion(context, lab, explained).into_iter();
+    let top = draw_sentences(lab, selected, body, &mut canvas) + 1;
+    let closing = conclusion(context, lab).into_iter();
     let wrap =
         |(style, text)| spans::paragraph(style, &context.theme.tell(text), body.width.into());
     let closing: Vec<_> = closing.flat_map(wrap).collect();
     let gap = u16::from(body.height > 24);
     let bottom = body.bottom().saturating_sub(closing.len().max(2) as u16 + gap).max(top);
     draw_rows(&closing, Rect { y: bottom, ..body }, &mut canvas);
-    let (selected, room) = (
-        explained.selected(lab.why.cursor),
-        Rect { y: top + gap, height: (bottom - top).saturating_sub(1 + gap), ..body },
-    );
-    let sentence = (&explained.brief.lines[selected], explained.diagrams[selected].as_ref());
-    evidence::draw(context, lab, sentence, room.intersection(body), buf);
+    let room = Rect { y: top + gap, height: (bottom - top).saturating_sub(1 + gap), ..body };
+    evidence::draw(context, lab, &lab.sentences()[selected], room.intersection(body), buf);
 }
 
 #[cfg(test)]

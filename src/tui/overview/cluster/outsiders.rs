@@ -5,6 +5,7 @@ use ratatui::layout::Size;
 use crate::faults::{self, FaultSpec};
 use crate::lab::FaultStatus;
 use crate::lab::assessment::{FaultEffect, properties};
+use crate::lab::following::Topic;
 use crate::lab::session::outage_or_gray_failure::is_plain_outage;
 use crate::oracles::errors::{false_alarm, gray_failure};
 use crate::oracles::finding::format_count;
@@ -114,7 +115,7 @@ impl Clients {
     }
 }
 
-/// A monitor's verdict on a node, which is not what the node's clients see.
+/// A monitor's verdict on a node, which is gray, or whose clients see something else.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Dissent {
     pub node: Address,
@@ -131,7 +132,8 @@ impl Dissent {
                 format!("The monitor reports {node} as healthy, although its clients suffer.")
             }
             (true, false) => format!("The monitor still reports {node} as healthy."),
-            (false, _) => {
+            (false, false) => format!("The monitor reports {node} as unhealthy."),
+            (false, true) => {
                 format!("The monitor reports {node} as down, although it serves its clients.")
             }
         }
@@ -143,7 +145,12 @@ impl Dissent {
         } else {
             (StyleRole::Border, StyleRole::Text)
         };
-        let verdict = format!("{} {}", self.node, if self.is_healthy { "healthy" } else { "down" });
+        let state = match (self.is_healthy, self.is_error) {
+            (true, _) => "healthy",
+            (false, true) => "down",
+            (false, false) => "ALARM",
+        };
+        let verdict = format!("{} {state}", self.node);
         let (border, lines) = ((BorderStyle::Round, border), vec![vec![(style, verdict)]]);
         Card { border, lines, ..Card::new("monitor", size) }
     }
@@ -151,7 +158,8 @@ impl Dissent {
 
 pub(super) fn dissent(summary: &RunSummary<'_>) -> Option<Dissent> {
     let run = summary.moment;
-    let found = run.standing.iter().find_map(|finding| {
+    let is_followed = |node: Address| summary.topic == node.node().map(Topic::Member);
+    let found = run.standing.iter().filter_map(|finding| {
         let (Subject::Node(node) | Subject::Pair(node, _)) = finding.subject else { return None };
         let is = |kind| properties::is(finding, &[kind]) && !is_plain_outage(run.session, finding);
         let is_healthy = is(&gray_failure::KIND) && summary.assessment.is_error(finding);
@@ -162,14 +170,16 @@ pub(super) fn dissent(summary: &RunSummary<'_>) -> Option<Dissent> {
         })
     });
     // A gray fault is about the monitor from the start, before enough requests have failed to prove it.
-    found.or_else(|| {
+    found.min_by_key(|dissent| !is_followed(dissent.node)).or_else(|| {
         let is_gray = |spec: &FaultSpec| {
             matches!(spec.inner(), FaultSpec::Gray { .. } | FaultSpec::GrayContent { .. })
         };
         let mut faults = run.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
         let (fault, _) = faults.rfind(|(fault, _)| is_gray(&fault.spec))?;
-        let node = *run.session.targets_of(fault.id)?.first()?;
-        let is_passed = run.scene.monitors > 0 && !client_status::is_reported(summary, node);
-        is_passed.then_some(Dissent { node, is_healthy: true, is_error: false })
+        let targets = run.session.targets_of(fault.id)?;
+        let followed = targets.iter().find(|node| is_followed(**node));
+        let node = *followed.or(targets.first())?;
+        let is_healthy = !client_status::is_reported(summary, node);
+        (run.scene.monitors > 0).then_some(Dissent { node, is_healthy, is_error: false })
     })
 }

@@ -18,13 +18,14 @@ use crate::tui::overview::summary::RunSummary;
 const PROMPTS: [(char, &str); 9] = [
     ('1', "Crash #. Do clients notice?"),
     ('8', "Partition #. Does it notice?"),
-    ('2', "Crash and restart #. What is its role afterwards?"),
     ('4', "Slow # down. When does slow look like crashed?"),
     ('3', "Drop half of #'s messages. Is that worse than a crash?"),
     ('5', "Make # fail requests but pass health checks."),
-    ('6', "Make # send conflicting messages. Is it detected?"),
     ('7', "Cut the power to a whole zone. Is a quorum left?"),
     ('9', "Send ten times as many requests. What fails first?"),
+    // These two come last: no repair undoes a lie, and a restarted follower stays the target.
+    ('6', "Make # send conflicting messages. Is it detected?"),
+    ('2', "Crash and restart #. What is its role afterwards?"),
 ];
 
 /// Suggested faults for a service graph, in the same format as `PROMPTS`.
@@ -62,7 +63,9 @@ pub(crate) enum TourStep {
     Heal,
     Recover,
     Compare(&'static Comparison),
-    /// Both experiments are over, and nothing else has been tried since.
+    /// The run has become unsafe, and its comparison has been seen.
+    Restart,
+    /// Both experiments, or a class and its defence, are over, and nothing else has been tried since.
     Done,
 }
 
@@ -100,6 +103,10 @@ pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Ke
             (String::new(), format!("{} is healed. The next experiment follows.", it.fault.id))
         }
         (Some(TourStep::Compare(it)), _) => (keymap.key(Action::Compare), it.hint.clone()),
+        (Some(TourStep::Restart), _) => (
+            keymap.key(Action::Again),
+            "Healing does not undo a violation. Restart to try the next class.".to_owned(),
+        ),
         (Some(TourStep::Done), _) => return untried_class(summary, selected, &|it| keymap.key(it)),
         _ => return usual(),
     };
@@ -190,6 +197,7 @@ fn untried_class(
         // A digit's menu may have a second class, which the prompt is not about.
         let class = action::classes(digit).next().map(|it| it.name);
         faults.any(|(fault, _)| Some(faults::class(&fault.spec).name) == class)
+            || class.is_some_and(|name| summary.tried_classes.contains(&name))
     };
     let prompts = if is_service_graph { SERVICE_PROMPTS } else { PROMPTS };
     let session = summary.moment.session;

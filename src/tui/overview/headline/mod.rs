@@ -46,6 +46,9 @@ impl Headline {
         let word = match (run.state, topic::has_spread(summary)) {
             (State::Spreading | State::Converged, Some(true)) => "CONVERGED",
             (State::Spreading | State::Converged, Some(false)) => "SPREADING",
+            (State::Unsafe(finding), _) => {
+                violation_word(run, summary.subject.finding.as_ref().unwrap_or(finding))
+            }
             _ => word(run),
         };
         let usual = Headline { word: word.to_owned(), ink: style(run), says: explanation(summary) };
@@ -59,15 +62,17 @@ impl Headline {
     }
 }
 
+fn violation_word(run: &Assessment<'_>, finding: &Finding) -> &'static str {
+    if properties::is_bad_read(finding) && run.session.evidence(finding).is_invented_value() {
+        return "WRONG VALUE";
+    }
+    properties::headline(finding).map_or("VIOLATION", |headline| headline.text)
+}
+
 pub(in crate::tui) fn word(run: &Assessment<'_>) -> &'static str {
     match run.state {
-        State::Unsafe(finding)
-            if properties::is_bad_read(finding)
-                && run.session.evidence(finding).is_invented_value() =>
-        {
-            "WRONG VALUE"
-        }
-        State::Unsafe(_) | State::Ongoing(_) | State::Stalled(_) => {
+        State::Unsafe(finding) => violation_word(run, finding),
+        State::Ongoing(_) | State::Stalled(_) => {
             run.state_finding().and_then(properties::headline).map_or("VIOLATION", |it| it.text)
         }
         State::Down => "NODES DOWN",
@@ -140,9 +145,12 @@ fn explanation(summary: &RunSummary<'_>) -> [String; 2] {
     let leading = run.cluster.leaders.first().map_or(Role::Leader, |(_, status)| status.role);
 
     match run.state {
-        State::Unsafe(finding) => violation(summary, finding),
+        State::Unsafe(finding) => {
+            violation(summary, summary.subject.finding.as_ref().unwrap_or(finding))
+        }
         State::Ongoing(_) | State::Stalled(_) => {
-            run.state_finding().map(|finding| ongoing(summary, finding)).unwrap_or_default()
+            let finding = run.state_finding().map(|finding| summary.subject.in_place_of(finding));
+            finding.map(|finding| ongoing(summary, finding)).unwrap_or_default()
         }
         State::Down => only("No node is running.".to_owned()),
         State::NoQuorum => only(or_nothing(text::voters(run).into_iter().next())),
@@ -185,7 +193,7 @@ fn explanation(summary: &RunSummary<'_>) -> [String; 2] {
         {
             only(String::new())
         }
-        State::Lagging(finding) => only(found(run, finding)),
+        State::Lagging(finding) => only(found(run, summary.subject.in_place_of(finding))),
         State::Recovered | State::Failover | State::Latent | State::Tolerated | State::Healthy => {
             serving(summary)
         }

@@ -1,7 +1,6 @@
 //! The headline's sentence about the topic that the lab follows.
 
 use super::{Headline, sentence};
-use crate::lab::Session;
 use crate::lab::following::{Report, Topic, Turn};
 use crate::lab::session::diagram::{Body, Tone};
 use crate::lab::text::fault_descriptions::names;
@@ -15,7 +14,13 @@ use crate::tui::widgets::theme::StyleRole;
 
 const NAMES_MAX: usize = 4;
 
-fn name(session: &Session, topic: Topic, op: Option<Op>) -> String {
+fn is_forgery(summary: &RunSummary<'_>) -> bool {
+    let body = summary.diagram.as_ref().map(|diagram| &diagram.body);
+    matches!(body, Some(Body::Curve(curve)) if curve.is_forgery)
+}
+
+fn name(summary: &RunSummary<'_>, topic: Topic, op: Option<Op>) -> String {
+    let session = summary.moment.session;
     let [election, upkeep] = session.facts().topic_words;
     match (topic, op) {
         (Topic::Request(client, _), Some(Op::Read { key })) => format!("{client}'s read of k{key}"),
@@ -27,6 +32,9 @@ fn name(session: &Session, topic: Topic, op: Option<Op>) -> String {
         (Topic::Instance(word, number), _) => format!("{word} {number}"),
         (Topic::Election, _) => election.to_owned(),
         (Topic::Leadership, _) => upkeep.to_owned(),
+        (Topic::Update { key, .. }, _) if is_forgery(summary) => {
+            format!("the forged update of k{key}")
+        }
         (Topic::Update { key, .. }, _) => format!("the update of k{key}"),
         (Topic::Member(node), _) => format!("{upkeep} of n{node}"),
         (Topic::Background, _) => "the nodes' periodic messages".to_owned(),
@@ -75,7 +83,8 @@ pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
         return None;
     }
     let (shot, run) = (summary.shot()?, summary.moment);
-    let (topic, name) = (shot.topic(), name(run.session, shot.topic(), shot.op));
+    let topic = shot.topic();
+    let name = name(summary, topic, shot.op);
     let report = summary.focus?.report().filter(|report| !belies_headline(summary, report.turn));
     let Some(Report { turn, who, told_by, .. }) = report else {
         return Some(match shot.timeouts.first().filter(|_| topic == Topic::Election) {

@@ -2,7 +2,7 @@
 
 use super::{Headline, dated, sentence};
 use crate::faults;
-use crate::lab::assessment::{AssessedFault, Assessment, State, properties};
+use crate::lab::assessment::{AssessedFault, Assessment, State};
 use crate::lab::text::fault_descriptions;
 use crate::lab::walkthrough::{Outcome, Verdict, Walkthrough, wording};
 use crate::tui::overview::focus::{Narration, Stage};
@@ -32,14 +32,6 @@ pub(in crate::tui) fn earlier(summary: &RunSummary<'_>) -> Option<Vec<String>> {
 pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Headline> {
     let (Narration { walkthrough, stage }, run) = (summary.narration?, &summary.assessment);
     let (mut headline, verdict) = (usual.clone(), Verdict::of(run, None));
-    // Of several violations, the word is for the one that the verdict names.
-    if let (State::Unsafe(_), Some(Outcome::Unsafe(finding))) =
-        (run.state, verdict.map(|it| it.outcome))
-        && let Some(own) =
-            properties::headline(finding).filter(|_| !properties::is_bad_read(finding))
-    {
-        own.text.clone_into(&mut headline.word);
-    }
     let is_lucky = verdict.is_some_and(|verdict| verdict.caveat.is_some());
     if is_lucky && run.state == State::Tolerated {
         "UNHARMED".clone_into(&mut headline.word);
@@ -110,17 +102,13 @@ fn interim_word(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Option<&'sta
 }
 
 fn conclusion<'a>(
-    summary: &RunSummary<'a>,
+    summary: &'a RunSummary<'_>,
     walkthrough: &Walkthrough,
     mut verdict: Verdict<'a>,
 ) -> [String; 2] {
     let run = &summary.assessment;
-    // Of several violations that no step has told, the one in the picture is named.
-    if let (Outcome::Unsafe(first), State::Unsafe(shown)) = (verdict.outcome, run.state)
-        && first.property == shown.property
-        && !walkthrough.is_unsafe
-    {
-        verdict.outcome = Outcome::Unsafe(shown);
+    if let Outcome::Unsafe(first) = verdict.outcome {
+        verdict.outcome = Outcome::Unsafe(summary.subject.in_place_of(first));
     }
     let verdict = if walkthrough.occasion.is_repair {
         verdict.after_repair(run, walkthrough.occasion.at)

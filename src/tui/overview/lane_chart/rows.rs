@@ -5,10 +5,11 @@ use crate::causes::attribution::Blame;
 use crate::faults;
 use crate::lab::FaultStatus;
 use crate::lab::assessment::{
-    AssessedFault, Assessment, Bar, ErrorKind, Failure, FailureKind, Lane, properties,
+    AssessedFault, Bar, Error, ErrorKind, Failure, FailureKind, Lane, properties,
 };
 use crate::lab::session::request_log::Counts;
 use crate::lab::text::fault_descriptions::{fault_name, names};
+use crate::oracles::Finding;
 use crate::oracles::display_names::{self, FailureClass};
 use crate::oracles::finding::format_count;
 use crate::sim::collections::Sort;
@@ -53,10 +54,12 @@ impl Row {
 /// together they have at most `room`.
 pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
     let run = &summary.assessment;
-    let failures: Vec<Row> = run.failure_lanes().into_iter().map(|it| failure(run, it)).collect();
-    let mut errors = errors(run);
+    let failures = counted(summary, run.failure_lanes(), |failure| failure.finding());
+    let failures: Vec<Row> = failures.into_iter().map(|lane| failure(summary, lane)).collect();
+    let mut errors = errors(summary);
     // A fault has many side effects, which would leave no height for the latency.
-    let wanted = [run.faults.len(), errors.len().min(room.div_ceil(2)), failures.len()];
+    let wanted =
+        [counted_faults(summary).len(), errors.len().min(room.div_ceil(2)), failures.len()];
     let mut shares = [1; 3];
     // The faults get two turns, because each has a verdict of its own.
     for group in [0, 0, 2, 1].into_iter().cycle().take(4 * room) {
@@ -83,6 +86,29 @@ pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
             fitted(failures, shares[2])
         },
     ]
+}
+
+/// Leaves out what was over, or was violated for good, before the time from which the summary counts.
+fn counted<T>(
+    summary: &RunSummary<'_>,
+    mut lanes: Vec<Lane<T>>,
+    finding: impl Fn(&T) -> Option<&Finding>,
+) -> Vec<Lane<T>> {
+    for lane in &mut lanes {
+        let is_violation = finding(&lane.what).is_some_and(Finding::is_safety);
+        lane.bars
+            .retain(|bar| bar.start >= summary.since || bar.end > summary.since && !is_violation);
+    }
+    lanes.retain(|lane| !lane.bars.is_empty());
+    lanes
+}
+
+fn counted_faults<'a>(summary: &'a RunSummary<'_>) -> Vec<&'a AssessedFault> {
+    let all = summary.assessment.faults.iter();
+    all.filter(|fault| {
+        fault.fault.at >= summary.since || fault.healed.is_none_or(|at| at > summary.since)
+    })
+    .collect()
 }
 
 /// Makes sure that one of the first `count` errors, which get a label, is in the `period` from the
@@ -124,20 +150,27 @@ fn shared_notes(own: &Row, others: &[Row]) -> Vec<String> {
     notes
 }
 
-fn whole_run(summary: &RunSummary<'_>) -> Counts {
+fn request_counts(summary: &RunSummary<'_>) -> Counts {
     let run = &summary.assessment;
-    Counts { slow: run.slow_requests(), ..run.counts_since(Instant::ZERO) }
+    let overdue = run.slow_requests() - run.counts_since(Instant::ZERO).slow;
+    let counts = run.counts_since(summary.since);
+    Counts { slow: counts.slow + overdue, ..counts }
 }
 
 /// Gives the newest faults a row each, and the older ones one row together.
 fn faults(summary: &RunSummary<'_>, count: usize) -> Vec<Row> {
-    let all = &summary.assessment.faults;
+    let all = counted_faults(summary);
     if all.is_empty() {
         let first = planned(summary.moment.session).map(|at| summary.when(at));
         let notes = Vec::from_iter(first.map(|at| format!("first at {at}")));
         return vec![Row { notes, ..Row::empty("None injected") }];
     }
     let mut rows: Vec<Row> = all.iter().map(|it| fault(summary, it)).collect();
+    if rows.len() > count && summary.since > Instant::ZERO {
+        // A comparison is about the newest fault, and has no marks for the others.
+        rows.reverse();
+        return fitted(rows, count);
+    }
     if rows.len() > count {
         let older: Vec<Row> = rows.drain(..=all.len() - count).collect();
         let ids = all[..older.len()].iter().map(|it| it.fault.id);
@@ -146,7 +179,7 @@ fn faults(summary: &RunSummary<'_>, count: usize) -> Vec<Row> {
         let number = format_count(older.len(), "fault");
         let together = Row {
             labels: vec![format!("{number}: {listed}"), number],
-            notes: marks::of_several(&blames, whole_run(summary)),
+            notes: marks::of_several(&blames, request_counts(summary)),
             is_cause: older.iter().any(|row| row.is_cause),
             bars: older.iter().flat_map(|row| row.bars.clone()).collect(),
             latent: older.into_iter().flat_map(|row| row.latent).collect(),
@@ -165,7 +198,7 @@ fn fault(summary: &RunSummary<'_>, fault: &AssessedFault) -> Row {
     };
     let (class, blame) = (faults::class(spec).title(), summary.blames.get(&id));
     let notes = match blame {
-        Some(blame) => marks::of_one(blame, &summary.blames, whole_run(summary)),
+        Some(blame) => marks::of_one(blame, &summary.blames, request_counts(summary)),
         None if fault.is_armed => vec!["armed".to_owned()],
 
         None if fault.stage == FaultStatus::Dormant => vec!["latent".to_owned()],
@@ -188,14 +221,18 @@ fn fault(summary: &RunSummary<'_>, fault: &AssessedFault) -> Row {
         notes,
         is_cause: matches!(blame, Some(Blame::Caused(_))),
         event: fault.activated.map(|(record, _)| record),
+        counted: id.to_string(),
         ..Row::default()
     }
 }
 
 /// Lists one row for each name: the current error, the fault's direct one, and then those that last.
-fn errors(run: &Assessment<'_>) -> Vec<Row> {
+fn errors(summary: &RunSummary<'_>) -> Vec<Row> {
+    let run = &summary.assessment;
     let mut rows: Vec<Row> = Vec::new();
-    for Lane { what, bars } in run.error_lanes() {
+    for Lane { what, bars } in
+        counted(summary, run.error_lanes(), |error: &Error<'_>| error.finding())
+    {
         let name = text::error(run, &what).name;
         if let Some(row) = rows.iter_mut().find(|row| row.name == name) {
             row.bars.extend(bars);
@@ -220,8 +257,8 @@ fn errors(run: &Assessment<'_>) -> Vec<Row> {
     rows
 }
 
-fn failure(run: &Assessment<'_>, Lane { what, bars }: Lane<Failure<'_>>) -> Row {
-    let counts = run.counts_since(Instant::ZERO);
+fn failure(summary: &RunSummary<'_>, Lane { what, bars }: Lane<Failure<'_>>) -> Row {
+    let counts = request_counts(summary);
     let (name, count, noun) = match &what.kind {
         FailureKind::Violation(it) if properties::is_bad_read(it) => (
             if counts.wrong_reads > 0 { "wrong read" } else { "stale read" },
@@ -231,7 +268,7 @@ fn failure(run: &Assessment<'_>, Lane { what, bars }: Lane<Failure<'_>>) -> Row 
         FailureKind::Violation(it) => (display_names::error_name(it.property), 0, ""),
         FailureKind::Stall(it) => (display_names::error_name(it.property), 0, ""),
         FailureKind::Failed => (text::fate(counts), counts.failed(), "request"),
-        FailureKind::Slow => ("slow", run.slow_requests(), "request"),
+        FailureKind::Slow => ("slow", counts.slow, "request"),
         FailureKind::Degraded(FailureClass::Timing) => ("slow or stuck", 0, ""),
         FailureKind::Degraded(_) => ("partial", 0, ""),
         FailureKind::MissedSlo(_) => ("SLO missed", 0, ""),

@@ -15,6 +15,7 @@ use crate::lab::assessment::{self, AssessedFault, Assessment, ErrorKind, WAITING
 use crate::lab::following::Topic;
 use crate::lab::session::diagram::Diagram;
 use crate::lab::session::track_service_calls::Phase;
+use crate::lab::subject::Subject;
 use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::service_traffic::Flow;
 use crate::lab::{Fault, FaultStatus};
@@ -67,7 +68,12 @@ pub struct RunSummary<'a> {
     /// What the lab follows, if the run is its own.
     pub(crate) focus: Option<&'a Focus>,
     pub(crate) narration: Option<&'a Narration>,
+    pub(crate) subject: Subject,
+    /// The time from which the lanes and the totals count, which in a comparison is that of its fault.
+    pub(crate) since: Instant,
     pub(crate) tour_step: Option<TourStep>,
+    /// The failure classes that the user has tried before restarting.
+    pub(crate) tried_classes: &'a [&'static str],
     /// The topic to which the arrows are limited.
     pub(crate) topic: Option<Topic>,
     /// Whether that run is playing, so that the headline leaves out numbers that keep changing.
@@ -133,7 +139,10 @@ impl<'a> RunSummary<'a> {
             diagram: None,
             focus: None,
             narration: None,
+            subject: Subject::default(),
+            since: Instant::ZERO,
             tour_step: None,
+            tried_classes: &[],
             topic: None,
             is_playing: false,
             others: unhealed.count().saturating_sub(1),

@@ -1,0 +1,129 @@
+//! The pages of the explanation, and what it says about a fault that was tolerated.
+
+use super::super::{Run, Tally};
+use super::{SMALL, instances, names, one_line};
+use crate::sim::{Address, EventId};
+use crate::tui::app::tick;
+use crate::tui::input::Code;
+use crate::tui::views::view_inputs::Selection;
+
+#[test]
+#[ignore = "slow"]
+fn the_steps_come_first_and_the_causes_and_earlier_failures_follow() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("two-phase-commit-steady", 1, &mut tally);
+    run.press("n");
+    run.see_story();
+    run.press("n");
+    run.see_story();
+    let first = run.ask_why();
+    assert!(
+        first.contains("blocked?") && first.contains("1. All participants vote yes"),
+        "{first}"
+    );
+    assert!(first.contains("Without F2") && !first.contains("F1"), "{first}");
+    let mut later = String::new();
+    for _ in 1..run.lab().why.questions.count() {
+        run.key(Code::Tab);
+        run.finish();
+        later.push_str(&run.text(SMALL));
+    }
+    assert!(later.contains("time out?") && later.contains("(F1)"), "{later}");
+    run.key(Code::Tab);
+    assert!(run.text(SMALL).contains("1. All participants vote yes"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_steps_offer_the_fix_and_lead_back_to_their_moments() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("steady", 1, &mut tally);
+    run.press("8d");
+    let seen = run.see_story();
+    run.ask_why();
+    while !run.lab().helps.as_ref().expect("a search").is_known() {
+        tick(&mut run.state, 0, &mut || true);
+    }
+    let page = one_line(&run.text(SMALL));
+    assert!(page.contains(&seen.steps[0]) && page.contains("Press f to rerun"), "{page}");
+    run.key(Code::Down);
+    run.key(Code::Enter);
+    assert!(run.read()[0].ends_with(&seen.steps[1]), "{:?}", run.read());
+    let earlier = one_line(&run.ask_why());
+    assert!(earlier.contains(&seen.steps[1]) && !earlier.contains(" 3. "), "{earlier}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_tolerated_fault_has_what_contained_it() {
+    let cases = [
+        ("steady", 3, "1", "needs 3 nodes, with 4 unaffected"),
+        ("paxos-steady", 1, "1", "the value is chosen"),
+        ("hotstuff-steady", 1, "6c", "3 matching votes"),
+        ("gossip-steady", 5, "77", "many paths"),
+        ("primary-backup-steady", 2, "n", "fencing token"),
+    ];
+    let mut tally = Tally::default();
+    for (name, node, keys, words) in cases {
+        let mut run = Run::open(name, 1, &mut tally);
+        run.lab().aim = Selection::Member(Address::Node(node));
+        run.press(keys);
+        run.see_story();
+        let page = run.ask_why();
+        assert!(page.lines().any(|row| row.contains(" By ") && row.contains(words)), "{page}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_earlier_violation_is_not_part_of_a_later_story() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("steady", 1, &mut tally);
+    run.press("66");
+    run.advance(3_000);
+    run.press("00");
+    run.advance(2_000);
+    run.press("99");
+    assert!(run.see_story().conclusion.starts_with("Unsafe earlier"));
+    let page = run.ask_why();
+    assert!(
+        page.contains("queue fills")
+            && page.contains("Without F2")
+            && !page.contains("Wrong value"),
+        "{page}"
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_steps_outlast_their_records() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("pbft-steady", 1, &mut tally);
+    run.press("n");
+    let seen = run.see_story();
+    let end: EventId = run.lab().session().next_record();
+    while run.lab().session().memory_begins() < end {
+        run.advance(20_000);
+    }
+    run.press("w");
+    let page = one_line(&run.text(SMALL));
+    assert!(
+        seen.steps.iter().all(|step| page.contains(step)) && page.contains("PrePrepare"),
+        "{page}"
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn without_steps_a_blocked_transaction_is_explained_with_its_table() {
+    let mut tally = Tally::default();
+    for seed in 1..=4 {
+        let mut run = Run::open("two-phase-commit-v1-blocked", seed, &mut tally);
+        run.advance(5_000);
+        let shown = instances(&run.text(SMALL));
+        let [headline, ..] = run.read();
+        let page = run.ask_why();
+        assert_eq!(names(&headline), names(page.lines().next().expect("a title")), "{page}");
+        assert!(!shown.is_empty() && instances(&page) == shown, "{shown:?}\n{page}");
+    }
+}

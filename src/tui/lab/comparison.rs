@@ -1,0 +1,216 @@
+//! Opens a comparison on the subject, and judges both runs once its fault has had time to act.
+
+use super::Lab;
+use super::comparison_run::ComparisonView;
+use crate::causes::RunVariant;
+use crate::lab::assessment::Assessment;
+use crate::lab::following::Topic;
+use crate::lab::subject::Subject;
+use crate::lab::text::fault_descriptions::lasts;
+use crate::lab::tour::Comparison;
+use crate::lab::walkthrough::{Fact, Measure, Moment, Occasion, VERDICT_PERIOD, Walkthrough};
+use crate::lab::{ComparisonRun, Fault, Seek, Session};
+use crate::oracles::Finding;
+use crate::sim::Instant;
+use crate::tui::overview::contrast::{Contrast, Side, results};
+use crate::tui::overview::summary::RunSummary;
+
+/// What the open comparison is about.
+#[derive(Debug, Default)]
+pub(in crate::tui) struct Compared {
+    pub subject: Subject,
+    /// The time from which both runs are counted.
+    pub since: Instant,
+    /// Whether the other run has the subject's fault too.
+    shares_fault: bool,
+    suggestion: Option<&'static Comparison>,
+    /// When the runs are judged, and the number of the user's commands until then.
+    due: Option<(Instant, usize)>,
+    resumes: bool,
+    pub contrast: Option<Contrast>,
+}
+
+fn variant_of(comparison: &'static Comparison) -> RunVariant {
+    RunVariant::Named(comparison.name.clone(), comparison.change())
+}
+
+/// Returns a run as it was when a fault was healed by hand, which ended the fault's story.
+fn until_repair(session: &Session, fault: &Fault) -> Session {
+    let mut then = session.clone();
+    if let Some((_, healed)) = session.fault_history(fault.id).healed
+        && lasts(&fault.spec).is_none()
+    {
+        then.seek(Seek::Time(fault.at.max(Instant(healed.0.saturating_sub(1)))));
+    }
+    then
+}
+
+impl Lab {
+    /// Lists what the run can be compared with. A suggested comparison comes first.
+    pub(crate) fn comparisons(&self) -> Vec<RunVariant> {
+        let mut all = RunVariant::all(&self.session, &self.asked);
+        let run = Assessment::with_scene(&self.session, &self.scene);
+        if let Some(suggestion) = self.suggested_comparison(&run) {
+            all.retain(|variant| *variant != RunVariant::With(suggestion.change()));
+            all.insert(0, variant_of(suggestion));
+        }
+        all
+    }
+
+    /// Opens a comparison. Returns `None` if its change no longer applies.
+    pub(crate) fn open_comparison(&mut self, variant: &RunVariant) -> Option<()> {
+        let run = Assessment::with_scene(&self.session, &self.scene);
+        let offered = self.suggested_comparison(&run);
+        let suggestion = offered.filter(|offered| variant_of(offered) == *variant);
+        let twin = match suggestion {
+            Some(suggestion) => {
+                ComparisonRun::new(suggestion.start(&run)?, Vec::new(), Instant::ZERO)
+                    .beside(&self.session)
+            }
+            None => variant.begin(&self.session)?,
+        };
+        let subject = self.subject();
+        let due = self.judging_time(&run, &subject, suggestion);
+        let latest = run.faults.last().map(|fault| fault.fault.clone());
+        let removed = run
+            .faults
+            .iter()
+            .map(|fault| &fault.fault)
+            .find(|fault| matches!(variant, RunVariant::Without(id, _) if *id == fault.id));
+        let counted = if due.is_some() { removed.or(latest.as_ref()) } else { removed };
+        self.compared = Compared {
+            subject,
+            since: counted.map_or(Instant::ZERO, |fault| fault.at),
+            shares_fault: removed != latest.as_ref(),
+            suggestion,
+            due: due.map(|at| (at, self.session.commands().len())),
+            resumes: self.running
+                || suggestion.is_some()
+                || self.other.is_some() && self.compared.resumes,
+            contrast: None,
+        };
+        if offered.is_some() {
+            self.tour_progress.compared = latest;
+        }
+        if let Some(due) = due {
+            self.running = false;
+            self.jump = (due > self.session.clock()).then_some(due);
+        }
+        self.other = Some(Box::new(ComparisonView::of(twin, variant)));
+        Some(())
+    }
+
+    /// Returns when the two runs can be judged. A comparison that is opened before the story's end is
+    /// for watching both runs play, and has no such time.
+    fn judging_time(
+        &self,
+        run: &Assessment<'_>,
+        subject: &Subject,
+        suggestion: Option<&Comparison>,
+    ) -> Option<Instant> {
+        let fault = &run.faults.last()?.fault;
+        let is_told = subject.story.as_ref().is_some_and(|story| {
+            let has_moment = !story.events.is_empty() || subject.finding.is_some();
+            has_moment && !story.occasion.is_repair && story.verdict_at <= run.now
+        });
+        if !is_told && suggestion.is_none() {
+            return None;
+        }
+        // A timed fault has done the most harm just before it ends.
+        let period =
+            lasts(&fault.spec).map_or(VERDICT_PERIOD, |length| length - self.session.hop());
+        let start = suggestion.map_or(fault.at, |own| own.start_of(fault.at));
+        Some(run.now.max(start + period.max(VERDICT_PERIOD)))
+    }
+
+    /// Closes the comparison, and plays on if it had paused the run. Returns whether there was one.
+    pub(crate) fn close_comparison(&mut self) -> bool {
+        if self.other.take().is_none() {
+            return false;
+        }
+        let compared = std::mem::take(&mut self.compared);
+        self.running |= compared.due.is_some() && compared.resumes;
+        if compared.suggestion.is_some() {
+            // The next class is tried on the leader again.
+            self.mark = None;
+        }
+        true
+    }
+
+    /// Returns the comparison for as long as it rests where the runs are judged.
+    pub(in crate::tui) fn judged_comparison(&self) -> Option<&Compared> {
+        let here = Some((self.session.clock(), self.session.commands().len()));
+        let is_there = self.other.as_ref()?.is_there(&self.session) && self.compared.due == here;
+        (is_there && !self.running).then_some(&self.compared)
+    }
+
+    /// Makes both runs count from the compared fault, and this one name the subject's finding.
+    pub(super) fn narrow_to_subject(&self, summaries: &mut [RunSummary<'_>; 2]) {
+        let since = self.compared.since;
+        let [own, other] = summaries;
+        let delayed = self.compared.suggestion.map_or(since, |own| own.start_of(since));
+        if delayed <= own.assessment.now {
+            own.since = since;
+            other.since = delayed;
+        }
+        own.subject = self.subject_of(&own.assessment, None);
+    }
+
+    /// Finds the deciding moments and the results, once both runs have got there.
+    pub(super) fn judge_comparison(&mut self) {
+        if self.judged_comparison().is_some_and(|compared| compared.contrast.is_none()) {
+            self.compared.contrast = self.contrast();
+        }
+    }
+
+    fn contrast(&self) -> Option<Contrast> {
+        let other = &self.other.as_ref()?.twin.session;
+        let runs = [Assessment::with_scene(&self.session, &self.scene), Assessment::of(other)];
+        let moment = self.deciding_moment(&runs[0].faults.last()?.fault);
+        let reply = match runs[1].faults.last() {
+            Some(theirs) if self.compared.shares_fault => {
+                moment.counterpart(&until_repair(other, &theirs.fault), Some(&theirs.fault))
+            }
+            _ => moment.counterpart(other, None),
+        };
+        Some(Contrast {
+            sides: [Side::of(&runs[0], moment), Side::of(&runs[1], reply)],
+            results: if self.compared.shares_fault {
+                results::of(&runs, self.compared.suggestion)
+            } else {
+                None
+            },
+        })
+    }
+
+    fn deciding_moment(&self, fault: &Fault) -> Moment {
+        let subject = &self.compared.subject;
+        let occasion = Occasion { fault: fault.clone(), at: fault.at, is_repair: false };
+        // The user may have compared before the last step, or after a repair.
+        let told = self.pacing.narrator.narration.as_ref().map(|told| &told.walkthrough);
+        let mut story = match told.filter(|story| story.occasion == occasion) {
+            Some(story) => story.clone(),
+            None => Walkthrough::find(&until_repair(&self.session, fault), occasion),
+        };
+        story.events.retain(|event| event.record < self.session.next_record());
+        // If the leader was replaced first, the steps lack the retry that the defence is about.
+        if self
+            .compared
+            .suggestion
+            .is_some_and(|defence| defence.measure == Some(Measure::RepeatedWork))
+            && story.events.iter().all(|step| step.fact != Fact::RecognisesDuplicate)
+            && let Some(duplicate) = Moment::of_duplicate(&self.session, fault)
+        {
+            return duplicate;
+        }
+        let named = subject.finding.as_ref().filter(|finding| finding.at >= fault.at);
+        let is_beside_steps = !story.is_unsafe && named.is_some_and(Finding::is_safety);
+        if !is_beside_steps && let Some(step) = Moment::deciding(&self.session, &story) {
+            return step;
+        }
+        match named {
+            Some(finding) => Moment::of_finding(&self.session, finding),
+            None => Moment { at: self.session.clock(), topic: Topic::Background, event: None },
+        }
+    }
+}

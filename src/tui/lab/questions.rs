@@ -1,0 +1,206 @@
+//! The pages of the explanation screen: the subject's steps, its causes, and the run's other failures.
+
+use super::Lab;
+use super::recap::Recap;
+use crate::causes::{Episode, Exhibit, Stage, contained, episodes};
+use crate::lab::assessment::Assessment;
+use crate::lab::subject::Subject;
+use crate::lab::walkthrough::{Containment, Link, Moment};
+use crate::oracles::{Finding, Severity};
+use crate::sim::Instant;
+use crate::tui::overview::illustration::{Diagram, Illustration, Still};
+
+/// The most failures and errors that get a page.
+const CAUSES_MAX: usize = 6;
+
+#[derive(Debug, Default)]
+pub(crate) struct Questions {
+    /// The first page, if the subject has a story to tell.
+    recap: Option<Recap>,
+    /// The other pages.
+    causes: Vec<Question>,
+    /// How many of those are about the subject, and not about an earlier fault.
+    current: usize,
+    containment: Option<Containment>,
+    /// The finding that the headline names, with the stage at its moment.
+    named: Option<(Finding, Still)>,
+    pub page: usize,
+}
+
+/// An error or failure whose causes a page shows.
+#[derive(Clone, Debug)]
+pub(crate) struct Question {
+    pub asked: Finding,
+    /// A failed request is usually one of many with the same cause, which are analysed together.
+    pub episode: Episode,
+}
+
+/// A sentence of the open page.
+pub(crate) struct Sentence<'a> {
+    pub link: Link,
+    pub text: &'a str,
+    pub at: Instant,
+    pub is_deciding: bool,
+    pub evidence: Evidence<'a>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Evidence<'a> {
+    Messages(&'a Diagram),
+    Stage(&'a Still),
+    Chart(&'a Exhibit),
+}
+
+impl Questions {
+    /// Lists the pages. A finding that the user has `selected` comes before the subject's.
+    pub fn about(run: &Assessment<'_>, subject: &Subject, selected: Option<&Finding>) -> Questions {
+        let all = episodes(run.session);
+        let mut questions = Questions::default();
+        let first = selected.cloned().or_else(|| subject.question(run));
+        let first = first.or_else(|| masked_error(run, subject));
+        let latest = run.last_failure().filter(|finding| finding.at >= run.current.requests.since);
+        for finding in first.iter().chain(&subject.finding).chain(run.main_finding()).chain(latest)
+        {
+            if selected == Some(finding) || !subject.is_earlier(finding) {
+                questions.add(finding, &all, subject.finding.as_ref() == Some(finding));
+            }
+        }
+        questions.current = questions.causes.len();
+        for episode in
+            all.iter().rev().filter(|episode| episode.finding.grade != Severity::Deviation)
+        {
+            questions.add(&episode.finding, &all, false);
+        }
+        questions.causes.truncate(CAUSES_MAX);
+        questions.named = subject.finding.as_ref().map(|finding| {
+            (finding.clone(), Still::of(run.session, &Moment::of_finding(run.session, finding)))
+        });
+        if subject.story.is_some() || run.failure().is_none() {
+            questions.containment = Containment::of(run, subject.steps());
+        }
+        if !subject.steps().is_empty() || first.is_none() {
+            questions.recap = Recap::of(run, subject, questions.containment);
+            // Going back to a step selects its record, which may have a finding too.
+            let is_aside = selected.is_some_and(|finding| {
+                subject.steps().iter().all(|step| step.record != finding.event)
+            });
+            questions.page = usize::from(is_aside);
+        }
+        questions
+    }
+
+    /// Adds a page, unless another covers the finding. One that the headline names stands for its episode.
+    fn add(&mut self, asked: &Finding, all: &[Episode], is_named: bool) {
+        if self.causes.iter().any(|known| known.episode.holds(asked)) {
+            return;
+        }
+        let mut episode = Episode { finding: asked.clone(), also: Vec::new(), faults: [].into() };
+        if let Some(found) = all.iter().find(|episode| episode.holds(asked)) {
+            if is_named {
+                let members = std::iter::once(&found.finding).chain(&found.also);
+                let alike =
+                    members.filter(|other| *other != asked && other.property == asked.property);
+                episode.also = alike.cloned().collect();
+            } else {
+                episode = found.clone();
+            }
+        }
+        self.causes.push(Question { asked: asked.clone(), episode });
+    }
+
+    pub fn count(&self) -> usize {
+        usize::from(self.recap.is_some()) + self.causes.len()
+    }
+
+    /// Returns the recap if it is the open page.
+    pub fn open_recap(&self) -> Option<&Recap> {
+        if self.page == 0 { self.recap.as_ref() } else { None }
+    }
+
+    /// Returns what the open page confirms by reruns. A recap ends on its failure, if it has one.
+    pub fn open_question(&self) -> Option<&Question> {
+        if self.open_recap().is_none() {
+            return self.causes.get(self.page - usize::from(self.recap.is_some()));
+        }
+        let current = self.causes[..self.current].iter();
+        current.min_by_key(|question| question.asked.grade == Severity::Deviation)
+    }
+
+    /// Returns what has contained the fault, if the first page is open and does not say so itself.
+    pub fn untold_containment(&self) -> Option<Containment> {
+        let is_told = self.causes.first().is_some_and(|first| !first.asked.is_from_oracle());
+        if is_told || self.recap.is_some() || self.page > 0 { None } else { self.containment }
+    }
+}
+
+/// Returns the latest error that a mechanism has masked, unless the subject's steps show that.
+fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
+    if !subject.steps().is_empty() {
+        return None;
+    }
+    let mut masked = contained(run.session, &[].into());
+    if let Some(story) = &subject.story {
+        masked.retain(|episode| episode.faults.contains(&story.occasion.fault.id));
+    }
+    masked.pop().map(|episode| episode.finding)
+}
+
+impl Lab {
+    /// Lists the sentences of the open page that can be selected.
+    pub(crate) fn sentences(&self) -> Vec<Sentence<'_>> {
+        let mut sentences = Vec::new();
+        if let Some(recap) = self.why.questions.open_recap() {
+            for entry in &recap.entries {
+                let evidence = match &entry.illustration {
+                    Some(Illustration::Messages(diagram)) => Evidence::Messages(diagram),
+                    Some(Illustration::Stage(still)) => Evidence::Stage(still),
+                    None => Evidence::Chart(&Exhibit::Lanes),
+                };
+                sentences.push(Sentence {
+                    link: entry.link,
+                    text: &entry.text,
+                    at: entry.at,
+                    is_deciding: false,
+                    evidence,
+                });
+            }
+        } else if let Some(explained) = self.explanation() {
+            for (line, diagram) in explained.brief.lines.iter().zip(&explained.diagrams) {
+                let link = match line.stage {
+                    Stage::Fault => Link::Fault,
+                    Stage::Error => Link::Error,
+                    Stage::Failure => Link::Failure,
+                };
+                let evidence = match (diagram, &self.why.questions.named) {
+                    (Some(diagram), _) => Evidence::Messages(diagram),
+                    // No message shows a wait, such as that of a blocked transaction.
+                    (None, Some((named, still)))
+                        if *named == explained.finding
+                            && link != Link::Fault
+                            && matches!(line.exhibit, Exhibit::Event(..) | Exhibit::Onset(..)) =>
+                    {
+                        Evidence::Stage(still)
+                    }
+                    (None, _) => Evidence::Chart(&line.exhibit),
+                };
+                sentences.push(Sentence {
+                    link,
+                    text: &line.text,
+                    at: line.at,
+                    is_deciding: line.is_deciding,
+                    evidence,
+                });
+            }
+        }
+        sentences
+    }
+
+    /// Returns the place of the selected sentence, if the open page has any.
+    pub(crate) fn selected_sentence(&self) -> Option<usize> {
+        let sentences = self.sentences();
+        let last = sentences.len().checked_sub(1)?;
+        let first_step = self.why.questions.open_recap().map(Recap::start);
+        let deciding = sentences.iter().position(|sentence| sentence.is_deciding);
+        Some(self.why.cursor.sentence.or(first_step).or(deciding).unwrap_or(last).min(last))
+    }
+}

@@ -1,0 +1,201 @@
+//! The steps of a walkthrough once more, within the chain of fault, error and failure.
+
+use crate::lab::assessment::{AssessedFault, Assessment, Failure};
+use crate::lab::subject::Subject;
+use crate::lab::text::narration::as_sentence;
+use crate::lab::text::values::ValueNames;
+use crate::lab::text::{fault_descriptions, statements};
+use crate::lab::walkthrough::{
+    Containment, Fact, Link, Moment, Outcome, Verdict, Walkthrough, wording,
+};
+use crate::lab::{Names, Seek, Session};
+use crate::oracles::{Finding, Severity};
+use crate::sim::Instant;
+use crate::tui::overview::illustration::{Illustration, Still};
+use crate::tui::widgets::assessment_text;
+
+/// The most faults that the first sentence names.
+const FAULTS_MAX: usize = 3;
+/// For how many hops after a step its messages may still be on their way.
+const ARRIVAL_HOPS: u64 = 3;
+
+#[derive(Debug, Default)]
+pub(crate) struct Recap {
+    pub question: String,
+    pub entries: Vec<Entry>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Entry {
+    pub link: Link,
+    pub text: String,
+    pub at: Instant,
+    /// Without one, the lanes are shown.
+    pub illustration: Option<Illustration>,
+}
+
+fn sentence(text: &str) -> String {
+    as_sentence(text, &Names::default())
+}
+
+impl Recap {
+    /// Returns `None` if the subject has no story.
+    pub fn of(
+        run: &Assessment<'_>,
+        subject: &Subject,
+        containment: Option<Containment>,
+    ) -> Option<Recap> {
+        let story = subject.story.as_ref()?;
+        let failure =
+            run.current.failures.iter().find(|failure| {
+                failure.finding().is_none_or(|finding| !subject.is_earlier(finding))
+            });
+        let question = question(run, story, containment, failure.is_some());
+        let mut recap = Recap { question, ..Recap::default() };
+        recap.add_faults(run, story);
+        recap.add_steps(run.session, story);
+        recap.add_direct_error(run);
+        if let Some(finding) =
+            subject.finding.as_ref().filter(|finding| !subject.is_earlier(finding))
+        {
+            recap.add_finding(run.session, story, finding);
+        }
+        if let Some(failure) = failure {
+            recap.add_failure(run, failure);
+        }
+        if let Some(containment) = containment {
+            let link = if failure.is_some() { Link::Limit } else { Link::Containment };
+            recap.add(link, &wording::containment(run.session, containment), run.now);
+        }
+        Some(recap)
+    }
+
+    /// Returns the place of the first step, or else of the fault.
+    pub fn start(&self) -> usize {
+        self.entries.iter().position(|entry| entry.illustration.is_some()).unwrap_or(0)
+    }
+
+    fn add(&mut self, link: Link, text: &str, at: Instant) {
+        self.entries.push(Entry { link, text: sentence(text), at, illustration: None });
+    }
+
+    /// Names the story's fault, and those that were active when it came.
+    fn add_faults(&mut self, run: &Assessment<'_>, story: &Walkthrough) {
+        let own = &story.occasion.fault;
+        let involved = run.faults.iter().rev().filter(|fault| {
+            fault.fault.id == own.id || fault.healed.is_none_or(|healed| healed > own.at)
+        });
+        let ids: Vec<_> = involved.take(FAULTS_MAX).map(|fault| fault.fault.id).collect();
+        if let Some((at, text)) = fault_descriptions::sequence(run.session, &ids, run.now) {
+            self.add(Link::Fault, &text, at);
+        }
+    }
+
+    /// Completes the chain if the steps go from the fault straight to the reaction or the failure.
+    fn add_direct_error(&mut self, run: &Assessment<'_>) {
+        let opening = self
+            .entries
+            .iter()
+            .take_while(|entry| matches!(entry.link, Link::Fault | Link::Routine));
+        let place = opening.count();
+        if self.entries.get(place).is_some_and(|entry| entry.link == Link::Error) {
+            return;
+        }
+        let text = match run.direct_error() {
+            Some(error) => {
+                let error = assessment_text::error(run, &error);
+                let detail = error.details.first().map(|detail| format!(" ({detail})"));
+                error.title + &detail.unwrap_or_default()
+            }
+            None => "none: the fault is not activated yet".to_owned(),
+        };
+        let at = run.fault().map_or(run.now, AssessedFault::began);
+        self.entries.insert(
+            place,
+            Entry { link: Link::Error, text: sentence(&text), at, illustration: None },
+        );
+    }
+
+    fn add_steps(&mut self, present: &Session, story: &Walkthrough) {
+        for (number, step) in (1..).zip(&story.events) {
+            // A long run forgets its oldest records, and a rewind brings them back.
+            let mut rewound = None;
+            if present.record(step.record).is_none() {
+                let end = Instant(step.at.0 + ARRIVAL_HOPS * present.hop().0);
+                rewound.insert(present.clone()).seek(Seek::Time(end));
+            }
+            let session = rewound.as_ref().unwrap_or(present);
+            self.entries.push(Entry {
+                link: story.link(&step.fact),
+                text: format!("{number}. {}", sentence(&wording::sentence(session, step))),
+                at: step.at,
+                illustration: Some(Illustration::of_step(session, step)),
+            });
+        }
+    }
+
+    /// Asks about the headline's finding, and adds what the steps leave unsaid about it.
+    fn add_finding(&mut self, session: &Session, story: &Walkthrough, finding: &Finding) {
+        let said = statements::of(session, finding, &ValueNames::of_run(session));
+        self.question = said.question;
+        if story.events.iter().any(|step| states_finding(&step.fact)) {
+            return;
+        }
+        let mut text = sentence(&said.statement);
+        if let Some((_, sequel)) = said.sequel {
+            text = format!("{text} {}", sentence(&sequel));
+        }
+        let moment = Moment::of_finding(session, finding);
+        self.entries.push(Entry {
+            link: if finding.grade == Severity::Failure { Link::Failure } else { Link::Error },
+            text,
+            at: finding.at,
+            illustration: Some(Illustration::Stage(Still::of(session, &moment))),
+        });
+    }
+
+    fn add_failure(&mut self, run: &Assessment<'_>, failure: &Failure<'_>) {
+        let text = assessment_text::failure(run, failure, &run.current.requests);
+        let size = text.details.first().map(|size| format!(": {size}")).unwrap_or_default();
+        let state =
+            if failure.is_over { format!(", {}", assessment_text::OVER) } else { String::new() };
+        let last_bad = run.current.requests.last_bad.as_ref().map(|request| request.at);
+        let at = failure.finding().map(|finding| finding.at).or(last_bad).unwrap_or(run.now);
+        self.add(Link::Failure, &format!("{}{state}{size}", text.name), at);
+    }
+}
+
+/// Returns whether a step says by itself what has gone wrong.
+const fn states_finding(fact: &Fact) -> bool {
+    use Fact as F;
+    matches!(
+        fact,
+        F::Violates(_)
+            | F::KeepLocks { .. }
+            | F::CommitsOther { .. }
+            | F::Chooses { .. }
+            | F::ReadsOlder { .. }
+            | F::Evicts { .. }
+            | F::ForgeryReaches { .. }
+    )
+}
+
+fn question(
+    run: &Assessment<'_>,
+    story: &Walkthrough,
+    containment: Option<Containment>,
+    has_failed: bool,
+) -> String {
+    let fault = story.occasion.fault.id;
+    if story.occasion.is_repair {
+        return format!("What has happened since {fault} was healed?");
+    }
+    match (Verdict::of(run, None).map(|verdict| verdict.outcome), containment) {
+        (_, Some(Containment::Unseen)) => format!("What has {fault} done?"),
+        (_, Some(_)) if has_failed => format!("What has {fault} done, and what limited the harm?"),
+        (_, Some(_)) => format!("How was {fault} contained?"),
+        (Some(Outcome::Stopped), _) => "Why have writes stopped?".to_owned(),
+        (Some(Outcome::Detected), _) => format!("How was {fault} detected?"),
+        _ => format!("What has {fault} done?"),
+    }
+}

@@ -1,0 +1,40 @@
+//! The subject of the open run, as the user has last seen it.
+
+use super::Lab;
+use crate::lab::assessment::Assessment;
+use crate::lab::following::Topic;
+use crate::lab::subject::Subject;
+
+impl Lab {
+    /// Chooses the subject of the present moment, in which the picture has the topic `shown`.
+    pub(super) fn subject_of(&self, run: &Assessment<'_>, shown: Option<Topic>) -> Subject {
+        let told = self.pacing.narrator.narration.as_ref().map(|told| &told.walkthrough);
+        let is_free = self.user_controls_time() && !self.is_stopped();
+        let mut subject = Subject::choose(run, if is_free { told } else { None }, shown);
+        // A comparison stays with the finding on which it was opened.
+        if self.other.is_some()
+            && let Some(finding) = &mut subject.finding
+        {
+            let kept = self.compared.subject.in_place_of(finding).clone();
+            if run.session.active_findings().contains(&&kept) {
+                *finding = kept;
+            }
+        }
+        subject
+    }
+
+    /// Returns the subject of the headline on the screen, which may lag behind the run.
+    pub(crate) fn subject(&self) -> Subject {
+        let mut subject = self.with_summary(|summary| summary.subject);
+        let focus = &self.pacing.follower.focus;
+        if self.running && focus.headline.is_some() && focus.named.is_some() {
+            subject.finding.clone_from(&focus.named);
+        }
+        subject
+    }
+
+    /// Returns whether the subject is not known yet, because the run or its walkthrough is on its way.
+    pub(crate) fn is_subject_pending(&self) -> bool {
+        self.jump.is_some() || self.pacing.narrator.is_searching()
+    }
+}

@@ -1,0 +1,46 @@
+//! The stage as it was at an earlier moment.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::lab::following::Topic;
+use crate::lab::walkthrough::Moment;
+use crate::lab::{Seek, Session};
+use crate::tui::overview::draw_topology;
+use crate::tui::overview::summary::RunSummary;
+use crate::tui::views::view_inputs::{RunView, Selection, ViewOptions};
+
+#[derive(Debug)]
+pub(crate) struct Still {
+    /// A copy of the run, rewound to the moment.
+    session: Box<Session>,
+    topic: Topic,
+}
+
+impl Still {
+    pub fn of(session: &Session, moment: &Moment) -> Still {
+        let mut then = Box::new(session.clone());
+        if moment.at < session.clock() {
+            then.seek(Seek::Time(moment.at));
+        }
+        Still { session: then, topic: moment.topic }
+    }
+
+    pub fn with_summary<T>(&self, read: impl FnOnce(&RunSummary<'_>) -> T) -> T {
+        let session = &*self.session;
+        let scene = &session.scene();
+        let standing = &session.active_findings();
+        let run = RunView { session, scene, standing, faults: &session.faults(), chains: &[] };
+        let mut summary = RunSummary::without_diagram(&run);
+        summary.diagram = session.diagram_of(scene, summary.hit_node(), &self.topic.into());
+        summary.topic = Some(self.topic);
+        read(&summary)
+    }
+
+    pub fn draw(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+        let options = ViewOptions { target: Selection::Nothing, event: None, ..options.clone() };
+        self.with_summary(|summary| {
+            draw_topology(summary, &options, None, area, buf, &mut Vec::new())
+        });
+    }
+}
