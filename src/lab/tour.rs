@@ -71,6 +71,9 @@ pub(crate) struct Comparison {
     /// The time that the changed cluster needs to start. An earlier fault is put off until then.
     #[serde(default)]
     not_before: Span,
+    /// How long after the fault the runs are judged, if the time of a verdict is too short.
+    #[serde(default)]
+    pub period: Span,
 }
 
 /// The comparison that shows what helps against a failure class.

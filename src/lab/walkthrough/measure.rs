@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::trace::Trace;
 use crate::lab::Session;
-use crate::sim::{Address, DecisionKind as D, FaultId, ProtocolEvent as P, Span};
+use crate::sim::{Address, DecisionKind as D, FaultId, ProtocolEvent as P, Role, Span};
 
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 pub(crate) enum Measure {
@@ -23,7 +23,7 @@ pub(crate) enum Reading {
     /// The number of writes that were applied more than once.
     Repeats(usize),
     KeepsLeader(Address),
-    LosesLeader,
+    CallsElection,
     /// The time from the fault until the monitor's alarm.
     Alarm(Span),
     NoAlarm,
@@ -56,7 +56,7 @@ impl Measure {
             Measure::RepeatedWork => Reading::Repeats(repeated_writes(&trace)),
             Measure::Leadership => match lasting_leader(&trace) {
                 Some(leader) => Reading::KeepsLeader(leader),
-                None => Reading::LosesLeader,
+                None => Reading::CallsElection,
             },
             Measure::Alarm => match trace.fault.noticed_by_monitor() {
                 Some(alarm) => Reading::Alarm(alarm.at.since(trace.fault.onset)),
@@ -81,12 +81,13 @@ fn repeated_writes(trace: &Trace<'_>) -> usize {
     writes.len()
 }
 
-/// Returns the leader, if it has been in office since before the fault.
+/// Returns the leader, if no node has stood for election since the fault.
 pub(super) fn lasting_leader(trace: &Trace<'_>) -> Option<Address> {
     let (leader, _) = trace.cluster.leaders.first()?;
-    let mut notes = trace.since_fault().notes();
-    let is_new = notes.any(|(_, note)| matches!(note, P::Role { role, .. } if role.is_alone()));
-    if is_new { None } else { Some(*leader) }
+    let is_challenged = trace.since_fault().notes().any(|(_, note)| {
+        matches!(note, P::Role { role, .. } if role.is_alone() || *role == Role::Candidate)
+    });
+    if is_challenged { None } else { Some(*leader) }
 }
 
 fn stepping_down(trace: &Trace<'_>) -> Option<Reading> {

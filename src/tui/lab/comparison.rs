@@ -120,7 +120,8 @@ impl Lab {
         let period =
             lasts(&fault.spec).map_or(VERDICT_PERIOD, |length| length - self.session.hop());
         let start = suggestion.map_or(fault.at, |own| own.start_of(fault.at));
-        Some(run.now.max(start + period.max(VERDICT_PERIOD)))
+        let least = suggestion.map_or(VERDICT_PERIOD, |own| own.period.max(VERDICT_PERIOD));
+        Some(run.now.max(start + period.max(least)))
     }
 
     /// Closes the comparison, and plays on if it had paused the run. Returns whether there was one.

@@ -6,9 +6,10 @@ use crate::lab::Session;
 use crate::lab::assessment::State;
 use crate::lab::following::{Report, Shot, Timeout, Topic};
 use crate::lab::session::diagram::Diagram;
+use crate::lab::subject::topic_of;
 use crate::lab::trace_queries::topics;
 use crate::lab::walkthrough::Walkthrough;
-use crate::oracles::Finding;
+use crate::oracles::{Finding, Subject};
 use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, RunningTimer, Span};
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::event_glyphs::instant;
@@ -122,7 +123,14 @@ impl<'a> RunSummary<'a> {
         let selected = event.map(|id| topics::of(run.session, id));
         let selected = selected.filter(|it| it.is_passing());
         let election = (self.assessment.state == State::NoLeader).then_some(Topic::Election);
-        selected.into_iter().chain(election).find_map(of).or_else(|| {
+        // Of several transactions in doubt, the headline and the explanation can name only this one.
+        let blocked = self.assessment.state_finding().filter(|finding| {
+            run.session.facts().runs_transactions
+                && !finding.is_safety()
+                && matches!(finding.subject, Subject::Node(_))
+        });
+        let blocked = blocked.map(|finding| topic_of(run.session, finding));
+        selected.into_iter().chain(election).chain(blocked).find_map(of).or_else(|| {
             match run.session.diagram(run.scene, hit)? {
                 own if own.topic.is_some() || self.is_playing => Some(own),
                 own => latest_request(run.session).and_then(of).or(Some(own)),

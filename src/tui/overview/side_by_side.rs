@@ -418,7 +418,9 @@ fn totals_since(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
     let counts = summary.assessment.counts_since(summary.since);
     let gave_up = fate(counts);
     match (counts.served(), counts.failed()) {
-        (0, 0) if !summary.assessment.cluster.has_clients => (StyleRole::Muted, Vec::new()),
+        (0, 0) if !summary.assessment.cluster.has_clients || summary.since > Instant::ZERO => {
+            (StyleRole::Muted, Vec::new())
+        }
         (0, 0) => (StyleRole::Muted, vec!["no requests completed yet".to_owned()]),
         (0, failed) => {
             (StyleRole::Failure, vec![format!("{} {gave_up}, 0 completed", requests(failed))])

@@ -51,7 +51,7 @@ pub(crate) fn reading(reading: Reading) -> String {
         Reading::Repeats(1) => "1 write is applied more than once".to_owned(),
         Reading::Repeats(writes) => format!("{writes} writes are applied more than once"),
         Reading::KeepsLeader(leader) => format!("{leader} stays leader"),
-        Reading::LosesLeader => "the running leader is deposed".to_owned(),
+        Reading::CallsElection => "false suspicion starts an election".to_owned(),
         Reading::Alarm(after) => format!("an alarm after {}", format_rounded(after)),
         Reading::NoAlarm => "the monitor raises no alarm".to_owned(),
         Reading::Voters { running: 0, .. } => "no node is left, so there is no quorum".to_owned(),

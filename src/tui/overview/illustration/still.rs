@@ -15,6 +15,8 @@ pub(crate) struct Still {
     /// A copy of the run, rewound to the moment.
     session: Box<Session>,
     topic: Topic,
+    /// Whether a sentence is about the topic, so that the table of another would mislead.
+    is_told: bool,
 }
 
 impl Still {
@@ -23,16 +25,19 @@ impl Still {
         if moment.at < session.clock() {
             then.seek(Seek::Time(moment.at));
         }
-        Still { session: then, topic: moment.topic }
+        Still { session: then, topic: moment.topic, is_told: moment.event.is_some() }
     }
 
-    pub fn with_summary<T>(&self, read: impl FnOnce(&RunSummary<'_>) -> T) -> T {
+    fn with_summary<T>(&self, read: impl FnOnce(&RunSummary<'_>) -> T) -> T {
         let session = &*self.session;
         let scene = &session.scene();
         let standing = &session.active_findings();
         let run = RunView { session, scene, standing, faults: &session.faults(), chains: &[] };
         let mut summary = RunSummary::without_diagram(&run);
         summary.diagram = session.diagram_of(scene, summary.hit_node(), &self.topic.into());
+        if self.is_told && matches!(self.topic, Topic::Instance(..)) {
+            summary.diagram.take_if(|diagram| diagram.topic.is_some_and(|own| own != self.topic));
+        }
         summary.topic = Some(self.topic);
         read(&summary)
     }

@@ -124,10 +124,7 @@ fn has_event(keys: &str, session: &Session) -> (bool, &'static str) {
         "88" => (records.any(|record| decision(record) == Some(D::LosesQuorum)), "steps down"),
         _ => (
             !records.any(|record| {
-                matches!(
-                    record.what,
-                    EventKind::Noted(P::Role { role: Role::Leader | Role::Follower, .. })
-                )
+                matches!(record.what, EventKind::Noted(P::Role { role: Role::Candidate, .. }))
             }),
             "stays leader",
         ),
