@@ -10,14 +10,15 @@ use super::resolve_run_argument::with_settings;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::service_levels::{Recorder, Stats};
 use crate::lab::{Scenario, Session, Trial};
+use crate::oracles::client_harm::Harm;
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::protocols::mesh::{CACHE_REFRESH, CheckSpec, NeedSpec};
 use crate::sim::{Span, TraceLevel};
 
 /// Each candidate costs a rerun.
 const CANDIDATES_MAX: usize = 12;
-/// Fewer additional failures than this may be chance.
-const FAILURES_MIN: u64 = 10;
+/// Fewer additional failures are not worth a line that the user has not asked for.
+pub(super) const FAILURES_MIN: u64 = 10;
 
 enum Protection {
     HealthCheck(String),
@@ -52,7 +53,8 @@ impl Loss {
         let without = Recorder::measure(&changed, &mut trial)?.overall().whole_run;
         let slow = with.p99.map(|p99| Span(p99.0 * 3).max(changed.bounds.on_time));
         let is_slower = slow.is_some() && without.p99 > slow && without.failed() >= with.failed();
-        let fails_more = without.failed() >= with.failed() * 5 / 4 + FAILURES_MIN;
+        let margin = with.failed() / 4 + FAILURES_MIN;
+        let fails_more = Harm::Failed.is_worse(with.failed(), without.failed(), margin);
         (fails_more || is_slower).then_some(Loss { with, without })
     }
 }

@@ -61,6 +61,13 @@ impl Harm {
         matches!(self, Harm::Unsafe(_))
     }
 
+    /// Decides whether a run is worse `without` a mechanism, from the amounts of this harm. A caller
+    /// that demands a `margin` may omit a line, but must not say that the run is no worse.
+    pub fn is_worse(self, with: u64, without: u64, margin: u64) -> bool {
+        let chance = if with == 0 && self != Harm::Slow { 0 } else { (with / 10).max(2) };
+        without > with + chance && without >= with + margin
+    }
+
     /// Returns whether a request that suffered `other` counts towards the amount of this harm. A
     /// failed request also counts as slow and as partial. Otherwise, turning slow requests into
     /// failed ones would look like an improvement.
@@ -288,6 +295,13 @@ impl HarmLog {
     /// Returns the kinds of harm that clients suffered in this run.
     pub fn kinds(&self) -> BTreeSet<Harm> {
         self.entries.iter().map(|entry| entry.harm).collect()
+    }
+
+    /// Iterates over the kinds of harm in which this run is worse than `other`.
+    pub fn worse_than(&self, other: &HarmLog) -> impl Iterator<Item = Harm> {
+        let all = HarmLog::WHOLE_RUN;
+        let kinds = self.kinds().into_iter();
+        kinds.filter(move |&harm| harm.is_worse(other.amount(harm, all), self.amount(harm, all), 0))
     }
 
     pub fn is_unsafe(&self) -> bool {

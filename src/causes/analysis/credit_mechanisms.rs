@@ -1,26 +1,15 @@
 //! Selects the fault-tolerance mechanisms that contained the effects of the causing faults, and
 //! checks with reruns whether they prevented failures.
 
-use super::blame_faults::NOISE_TOLERANCE;
 use super::collect_evidence::OriginalRun;
 use super::{CauseAnalysis, RerunPurpose};
 use crate::causes::chain::Containment;
 use crate::causes::containment::{self, ContainmentEvent};
 use crate::mechanisms;
-use crate::oracles::client_harm::{Harm, HarmLog};
+use crate::oracles::client_harm::Harm;
 
 fn is_built_in(mechanism: &str) -> bool {
     mechanisms::find(mechanism).is_some_and(|found| found.switch.is_none())
-}
-
-/// Returns whether clients suffer more in `rerun` than in `original`. That means clearly more of
-/// some kind of harm, or any amount of a new kind other than slow responses. If `is_outage`, only
-/// slow, partial and failed requests are compared.
-fn is_worse(rerun: &HarmLog, original: &HarmLog, is_outage: bool) -> bool {
-    rerun.kinds().into_iter().filter(|harm| !is_outage || harm.is_per_request()).any(|harm| {
-        let [there, here] = [rerun, original].map(|log| log.amount(harm, HarmLog::WHOLE_RUN));
-        here == 0 && harm != Harm::Slow || there > here + NOISE_TOLERANCE.max(here / 10)
-    })
 }
 
 impl CauseAnalysis {
@@ -93,11 +82,8 @@ impl CauseAnalysis {
                 .confirming_rerun()
                 .and_then(|it| self.results.get(&RerunPurpose::Containment(it)));
             let confirmed = rerun.map(|(_, rerun)| {
-                is_worse(
-                    &rerun.harm,
-                    &original.measurements.harm,
-                    self.failure_window.harm.is_some(),
-                )
+                let mut worse = rerun.harm.worse_than(&original.measurements.harm);
+                worse.any(|harm| self.failure_window.harm.is_none() || harm.is_per_request())
             });
             if stopped.is_presumed() && confirmed != Some(true) {
                 return None;

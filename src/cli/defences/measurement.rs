@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use super::{IDEMPOTENCY, Switch, protects_safety};
+use crate::cli::protective_defaults::FAILURES_MIN;
 use crate::lab::{Scenario, Trial};
 use crate::mechanisms;
 use crate::oracles::Signal;
@@ -13,11 +14,6 @@ use crate::oracles::state::ground_truth::Member;
 use crate::protocols::message_facts::{MessageFacts, Payload};
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, ClientReport, EventKind, Instant, ProtocolEvent, Record};
-
-/// Fewer additional failures than this may be chance.
-const FAILURES_MIN: u64 = 10;
-/// The same, beside a run in which no request suffers at all.
-const ONLY_FAILURES_MIN: u64 = 3;
 
 /// What one mechanism did from the first fault on.
 #[derive(Clone, Debug, Default)]
@@ -114,22 +110,22 @@ impl Run {
     }
 
     /// Returns the harm that this run has and `other` lacks, as far as `switch` is meant to prevent it.
-    pub fn worse_than(&self, other: &Run, switch: Switch) -> Option<Worse> {
-        let known = other.harm.kinds();
-        let found = self.harm.kinds().into_iter().find_map(|harm| match harm {
+    pub fn worse_than(&self, other: &Run, switch: Switch, is_asked: bool) -> Option<Worse> {
+        let needs_margin = !is_asked && !other.harm.kinds().is_empty();
+        let found = self.harm.worse_than(&other.harm).find_map(|harm| match harm {
             // A mechanism that only changes the timing hides a violation by chance.
             Harm::Unsafe(_) => {
                 (protects_safety(switch) && !other.harm.is_unsafe()).then_some(Worse::Unsafe)
             }
-            Harm::Stalled(property) => (!known.contains(&harm)).then_some(Worse::Reports(property)),
+            Harm::Stalled(property) => Some(Worse::Reports(property)),
             _ if protects_safety(switch) => None,
             _ => {
                 // These include the failed requests, so a run is not worse for serving them late.
                 let [before, after] =
                     [other, self].map(|it| it.harm.amount(harm, HarmLog::WHOLE_RUN));
                 let [from, to] = [other, self].map(|it| it.harm.count_ended(harm));
-                let margin = if known.is_empty() { ONLY_FAILURES_MIN } else { FAILURES_MIN };
-                let is_clear = after >= before * 3 / 2 + margin;
+                let margin = if needs_margin { before / 2 + FAILURES_MIN } else { 0 };
+                let is_clear = harm.is_worse(before, after, margin);
                 (is_clear && to > from).then_some(Worse::Requests { harm, from, to })
             }
         });

@@ -96,18 +96,20 @@ impl Search<'_> {
     fn of_present(&self, switch: Switch, is_full: bool) -> Option<Defence> {
         mechanisms::of_switch(switch)?;
         let acts = self.run.acts.get(&switch).cloned();
-        let is_wanted = is_full || self.is_set(switch);
+        let is_set = self.is_set(switch);
+        let is_wanted = is_full || is_set;
         // One that records its acts can also work without any, as a signature does by preventing a forgery.
-        let may_have_worked = acts.is_some() || self.is_set(switch) || is_of_protocol(switch);
+        let may_have_worked = acts.is_some() || is_set || is_of_protocol(switch);
         // What held is beside the point in the short report of a violation.
         if !may_have_worked || !is_wanted && self.run.harm.is_unsafe() {
             return None;
         }
         let rerun = self.rerun(&[(switch, false)], self.session.seed(), TraceLevel::Milestones);
-        let without = rerun.as_ref().and_then(|it| it.worse_than(&self.run, switch));
+        let without = rerun.as_ref().and_then(|run| run.worse_than(&self.run, switch, is_set));
         if acts.is_none() && without.is_none() {
-            let is_known = rerun.is_some_and(|it| !it.harm.is_unsafe());
-            return (is_known && self.is_set(switch)).then_some(Defence::Idle(switch));
+            let harm = rerun?.harm;
+            let is_idle = !harm.is_unsafe() && harm.worse_than(&self.run.harm).next().is_none();
+            return (is_idle && is_set).then_some(Defence::Idle(switch));
         }
         // Idempotency keys catch a retry in nearly every outage.
         let is_routine = switch == IDEMPOTENCY && without != Some(Worse::Unsafe);
@@ -117,7 +119,7 @@ impl Search<'_> {
 
     fn of_missing(&self, switch: Switch) -> Option<Defence> {
         let with = self.rerun(&[(switch, true)], self.session.seed(), TraceLevel::Everything)?;
-        let Some(worse) = self.run.worse_than(&with, switch) else {
+        let Some(worse) = self.run.worse_than(&with, switch, self.is_set(switch)) else {
             // Nothing saved a run that has the kind of harm which the mechanism is there to reduce.
             let has_suffered = self.run.harm.is_unsafe()
                 || self.run.hidden_error(switch).is_some()
@@ -133,10 +135,10 @@ impl Search<'_> {
         let own = self.session.seed();
         let suffers = |others: &[(Switch, bool)], seed| {
             let without = self.rerun(others, seed, TraceLevel::Milestones)?;
-            without.worse_than(&self.run, missing)?;
+            without.worse_than(&self.run, missing, self.is_set(missing))?;
             let with =
                 self.rerun(&[others, &[(missing, true)]].concat(), seed, TraceLevel::Milestones)?;
-            without.worse_than(&with, missing)
+            without.worse_than(&with, missing, self.is_set(missing))
         };
 
         let mut others = self.states.iter().filter(|it| it.1 && is_of_protocol(it.0));
