@@ -130,7 +130,7 @@ impl Arrival<'_> {
                 format!("would vote for {from}, and says so without changing its term")
             }
             R::NotesVote => format!("gets the vote of {from}"),
-            R::NotesRefusal => format!("does not get the vote of {from}"),
+            R::NotesRefusal => format!("learns that {from} has refused to vote for it"),
             R::Appends { first, last } if first == last => {
                 format!("appends entry {first} from {from}")
             }
@@ -147,6 +147,9 @@ impl Arrival<'_> {
             }
             R::NotesMatch { index: 0 } => format!("notes that {from} follows it"),
             R::NotesMatch { index } => format!("notes that {from} has its log up to entry {index}"),
+            R::KeepsMatch { index } => {
+                format!("already has a higher ack from {from}, for entry {index}, and keeps that")
+            }
             R::BacksUp { next } => {
                 format!("learns that the log of {from} differs, so it goes back to entry {next}")
             }

@@ -116,7 +116,11 @@ impl Step<'_> {
             Check::Matched { index } => {
                 peer.probing = false;
                 peer.matched = peer.matched.max(index);
-                self.out.react(Reaction::NotesMatch { index });
+                self.out.react(if index < peer.matched {
+                    Reaction::KeepsMatch { index: peer.matched }
+                } else {
+                    Reaction::NotesMatch { index }
+                });
                 peer.next = peer.next.max(index + 1);
                 if index + 1 == peer.next {
                     peer.unanswered = 0;

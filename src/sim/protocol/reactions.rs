@@ -48,6 +48,10 @@ pub(crate) enum Reaction {
     NotesMatch {
         index: u64,
     },
+    /// The sender acknowledges less than before, when its log matched up to here.
+    KeepsMatch {
+        index: u64,
+    },
     /// It sends its entries again, from here.
     BacksUp {
         next: u64,
@@ -265,6 +269,7 @@ impl Reaction {
                 | R::HelpsCatchUp
                 | R::AsksToCatchUp
                 | R::NotesMatch { .. }
+                | R::KeepsMatch { .. }
                 | R::NotesAck
                 | R::IsPastHeight
                 | R::Orders { .. }

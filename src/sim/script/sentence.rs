@@ -161,6 +161,9 @@ impl Sentence {
             ["drop", ..] => Sentence::Intercept(Fate::Drop, pattern()?),
             ["hold", ..] => Sentence::Intercept(Fate::Hold, pattern()?),
             ["duplicate", ..] => Sentence::Intercept(Fate::Duplicate, pattern()?),
+            [who, "starts", "in", "term", term] => {
+                Sentence::Start { node: node(who)?, term: positive(term)?.into(), log: Vec::new() }
+            }
             [who, "starts", "in", "term", term, "with", "log", log @ ..] => Sentence::Start {
                 node: node(who)?,
                 term: positive(term)?.into(),

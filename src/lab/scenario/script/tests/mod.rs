@@ -6,10 +6,11 @@ use super::moments::{self, MOMENTS};
 
 use crate::faults::{self, FaultSpec, Target};
 use crate::lab::scenario::builtin;
+use crate::lab::text::narration::narrate;
 use crate::lab::{Replay, RunCommand, Scenario, Seek, Session, read_scenario};
 use crate::oracles::Severity;
 use crate::sim::rng::mix;
-use crate::sim::{Address, FaultId, Instant, Rate, Span};
+use crate::sim::{Address, EventKind, FaultId, Instant, Rate, Reaction, Span};
 
 fn file(settings: &str, script: &str) -> String {
     let lines: Vec<&str> = script.split(';').map(str::trim).collect();
@@ -289,4 +290,36 @@ fn the_name_of_a_kind_still_means_only_that_kind() {
     assert!(finish(Session::new(read(&text), 1)).idle_line().is_some());
     let text = file("Paxos(), nodes: 3", "c1 writes k1 at n1; drop request * -> *");
     assert!(finish(Session::new(read(&text), 1)).idle_line().is_none());
+}
+
+#[test]
+fn a_node_can_start_in_a_term_without_a_log() {
+    let [short, long] = ["", " with log"].map(|log| {
+        let script = format!("n2 starts in term 4{log}; n2 times out");
+        act(read(&file("Raft(), nodes: 3", &script)), 1).digest()
+    });
+    assert_eq!(short, long);
+}
+
+#[test]
+fn a_late_ack_is_captioned_with_the_highest_entry_acknowledged() {
+    let script = "n1 times out; c1 writes k1 at n1; hold AppendEntries n1 -> n3; \
+                  c2 writes k2 at n1; c3 writes k3 at n1; deliver AppendEntries n1 -> n3";
+    let session = act(read(&file("Raft(), nodes: 3", script)), 1);
+    let late = session
+        .newest_records()
+        .find(|record| matches!(record.what, EventKind::Delivered { from: Address::Node(3), .. }));
+    let caption = narrate(&session, late.expect("n3 replies")).remove(0);
+    assert!(caption.contains("entry 4") && !caption.contains("entry 2"), "{caption}");
+}
+
+#[test]
+fn a_denied_vote_is_captioned_as_a_refusal() {
+    let script = "n2 starts in term 1 with log 1; n1 starts in term 1; n1 times out";
+    let session = act(read(&file("Raft(), nodes: 3", script)), 1);
+    let denial = session
+        .newest_records()
+        .find(|record| session.reaction(record.id) == Some(Reaction::NotesRefusal));
+    let caption = narrate(&session, denial.expect("n2 has a newer log")).remove(0);
+    assert!(caption.contains("n2 has refused"), "{caption}");
 }
