@@ -4,13 +4,13 @@ mod fault_refusal;
 mod service_graph;
 
 use super::{Mechanism, Scenario, default_mechanisms};
-use crate::faults::FaultSpec;
 use crate::faults::classes::correlated::falls_back_to_leader;
+use crate::faults::{FaultSpec, Target};
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::parse::source_map::locate;
 use crate::protocols::ProtocolSpec;
-use crate::sim::Rate;
+use crate::sim::{Choice, Rate};
 use crate::workloads::Probe;
 
 /// How a protocol treats a retried request.
@@ -71,6 +71,7 @@ pub(crate) fn warnings(scenario: &Scenario, text: &str) -> Vec<Problem> {
         .chain(omitted_idempotency(scenario, text))
         .chain(of_services)
         .chain(ignored_targets(scenario))
+        .chain(lock_service_targets(scenario))
         .collect()
 }
 
@@ -88,6 +89,30 @@ fn ignored_targets(scenario: &Scenario) -> impl Iterator<Item = Problem> {
             Problem::at(&[Field("faults"), Item(index), Field("fault")], message, expected)
         })
     })
+}
+
+/// Warns of targets that seem to mean backups, but count the lock service as one.
+fn lock_service_targets(scenario: &Scenario) -> Vec<Problem> {
+    let Some(lock) = scenario.characteristics(false).lock_service else { return Vec::new() };
+    let mut problems = Vec::new();
+    for (index, planned) in scenario.faults.iter().enumerate() {
+        let fault = planned.fault.inner();
+        let Some(Target::Chosen(Choice::Followers(count @ 1..) | Choice::LeaderAnd(count @ 1..))) =
+            fault.target()
+        else {
+            continue;
+        };
+        // The lowest-numbered nodes are selected, and the primary may be skipped on the way.
+        if lock.index() <= usize::from(*count) && !matches!(fault, FaultSpec::Correlated { .. }) {
+            let message = format!(
+                "the fault `{}` counts the lock service {lock} as a follower, and can select it",
+                planned.id
+            );
+            let path = [Field("faults"), Item(index), Field("fault")];
+            problems.push(Problem::at(&path, message, "the backups by name"));
+        }
+    }
+    problems
 }
 
 /// If an enabled mechanism has no effect in this scenario, returns the reason and what to write
@@ -258,6 +283,25 @@ mod tests {
             assert_eq!((count(of), label(of)), (1, label("Leader")), "{of}");
         }
         assert_eq!(["Leader", "NextLeader", "Node(\"n2\")"].map(count), [0; 3]);
+    }
+
+    #[test]
+    fn a_target_is_reported_if_it_selects_the_lock_service() {
+        use crate::sim::{Address, FaultId, Instant};
+        for lock in 1..=4 {
+            for target in ["Followers(1)", "Followers(2)", "LeaderAnd(1)", "Leader"] {
+                let text = format!(
+                    r#"Scenario(title: "t", nodes: 4, protocol: PrimaryBackup(lock: "n{lock}"),
+                        faults: [(id: "f", at: "500ms", fault: CrashStop(node: {target}))])"#
+                );
+                let scenario = read_scenario("t", &text).expect("it is valid");
+                let is_warned = !warnings(&scenario, &text).is_empty();
+                let mut session = crate::lab::Session::new(scenario, 1);
+                session.advance_to(Instant(600_000), u64::MAX);
+                let targets = session.targets_of(FaultId(1)).expect("it has targets");
+                assert_eq!(is_warned, targets.contains(&Address::Node(lock)), "{text}");
+            }
+        }
     }
 
     #[test]
