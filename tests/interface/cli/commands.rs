@@ -406,10 +406,7 @@ fn every_builtin_lesson_scenario_and_incident_passes_the_check() {
     let [results, warnings] =
         [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
     assert_eq!(output.status.code(), Some(0), "{results}{warnings}");
-    // This scenario's traitor cannot forge a signature, so its fault never acts.
-    let is_expected =
-        |it: &str| it.contains("generals-s4-three-signed:") && it.contains("never acted");
-    assert!(warnings.split("warning: ").skip(1).all(is_expected), "{warnings}");
+    assert!(!warnings.contains("warning: "), "{warnings}");
     let lessons = faultlab::lessons::LESSONS.iter().map(|it| it.0);
     for name in lessons.chain(["leader-crash", "paxos-adopts", "facebook-2021"]) {
         assert!(results.lines().any(|it| it == format!("{name}: ok")), "{name} in {results}");
