@@ -105,7 +105,13 @@ impl Finding {
     /// finding of severity `Breach` is assumed to, since its property may belong to a custom oracle
     /// that the built-in catalogue does not list.
     pub(crate) fn is_from_oracle(&self) -> bool {
-        self.grade == Severity::Breach || super::find(self.property).is_some()
+        let kind = super::find(self.property);
+        match self.grade {
+            Severity::Breach => true,
+            // A contained error is named after its mechanism, which an invariant can be named after too.
+            Severity::Deviation => kind.is_some_and(|kind| kind.grade == Severity::Deviation),
+            Severity::Failure | Severity::Stall => kind.is_some(),
+        }
     }
 
     /// Returns whether the finding violates a safety property, or a service's success rate or

@@ -61,8 +61,11 @@ impl Context<'_> {
 }
 
 /// Returns `None` only for the property of a user's oracle, or for a contained error.
-fn wording(property: &str) -> Option<&'static Wording> {
-    TABLE.iter().find(|wording| wording.kind.property == property)
+fn wording(finding: &Finding) -> Option<&'static Wording> {
+    if !finding.is_from_oracle() {
+        return None;
+    }
+    TABLE.iter().find(|wording| wording.kind.property == finding.property)
 }
 
 fn fill_subject(template: &str, subject: Subject) -> String {
@@ -104,7 +107,7 @@ pub fn found(finding: &Finding) -> String {
 /// be more specific.
 pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
     let finding = evidence.finding;
-    let Some(wording) = wording(finding.property) else { return finding.text.clone() };
+    let Some(wording) = wording(finding) else { return finding.text.clone() };
     let at = evidence.records.iter().find(|it| it.id == finding.event).and_then(|it| it.who);
     (wording.special_brief)(evidence).unwrap_or_else(|| fill(wording.brief, evidence, at))
 }
@@ -112,19 +115,18 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
 /// Returns a long and a short label for a violation. The long one names the node or key.
 pub(crate) fn labels(finding: &Finding) -> [String; 2] {
     let name = display_names::error_name(finding.property);
-    let template =
-        wording(finding.property).and_then(|it| it.label).unwrap_or(match finding.subject {
-            Subject::Node(_) | Subject::Pair(..) => "{name}: {who}",
-            Subject::Key(_) => "{name} of key {who}",
-            _ => "{name}",
-        });
+    let template = wording(finding).and_then(|row| row.label).unwrap_or(match finding.subject {
+        Subject::Node(_) | Subject::Pair(..) => "{name}: {who}",
+        Subject::Key(_) => "{name} of key {who}",
+        _ => "{name}",
+    });
     [fill_subject(template, finding.subject).replace("{name}", name), name.to_owned()]
 }
 
 /// Words a finding for an explanation.
 pub(crate) fn said(session: &Session, finding: &Finding, values: &ValueNames) -> Said {
     let context = Context { session, evidence: session.evidence(finding), values };
-    match wording(finding.property) {
+    match wording(finding) {
         Some(wording) => {
             let usual = Said::new(context.fill(wording.question), context.fill(wording.statement));
             (wording.special_statement)(&context, usual)
