@@ -23,6 +23,8 @@ const PERSISTS_PERCENT: u64 = 70;
 /// A failure counts as gone in a rerun if at most this percentage of its harm (such as failed
 /// requests) remains.
 const GONE_PERCENT: u64 = 25;
+/// A rerun with this many times the harm has a different failure.
+const OTHER_FAILURE_FACTOR: u64 = 3;
 /// Maximum number of faults that are tested one by one.
 pub(super) const SUSPECTS_MAX: usize = 10;
 /// Number of reruns with different random seeds used to check that a fault is really a necessary
@@ -86,7 +88,7 @@ impl HarmScale {
     }
 }
 
-/// Returns the faults that caused a failure, or `None` if an unchanged rerun does not reproduce it.
+/// Returns the faults that caused a failure, or `None` if reruns cannot tell.
 ///
 /// `proposed` holds the faults that the trace points to, most likely first. `all` holds every fault
 /// that began early enough to be a cause. `size` returns the amount of harm in a rerun, or `None`
@@ -108,6 +110,10 @@ pub(crate) fn find_causes(
         return Ok(None);
     }
     let without_faults = without(all)?;
+    // Far more harm without the faults is another failure, which says nothing about this one.
+    if without_faults > (with_all_faults + NOISE_TOLERANCE) * OTHER_FAILURE_FACTOR {
+        return Ok(None);
+    }
     if without_faults > 0
         && with_all_faults.saturating_sub(without_faults)
             <= NOISE_TOLERANCE.max(with_all_faults / 5)
@@ -196,6 +202,15 @@ mod tests {
     fn faults_that_each_do_half_of_the_harm_are_not_called_necessary() {
         let harm = |one, two, _| 50 * (u64::from(one) + u64::from(two));
         assert_eq!(blamed(harm), [(1, Confirmed::Minimal), (2, Confirmed::Minimal)]);
+    }
+
+    #[test]
+    fn a_far_larger_failure_without_faults_does_not_clear_them() {
+        let size = |omission: &Omission| {
+            Some(if *omission == Omission::Faults(BTreeSet::new()) { 10 } else { 500 })
+        };
+        let faults = [FaultId(1)];
+        assert_eq!(find_causes(&faults, &faults.into(), &size, &|_| Vec::new()), Ok(None));
     }
 
     #[test]

@@ -82,8 +82,8 @@ enum RerunPurpose {
 #[derive(Debug)]
 enum Verdict {
     Undecided,
-    /// Even a rerun with no fault omitted does not reproduce the finding, so causes cannot be
-    /// tested.
+    /// Causes cannot be tested: an unchanged rerun does not reproduce the finding, or the rerun
+    /// without faults has a far larger failure of its own.
     Untestable,
     Causes(Causes),
 }
