@@ -11,6 +11,7 @@ use crate::lab::session::read_checker::BadRead;
 use crate::lab::session::request_log::Status;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::display_names::{Category, FailureClass, PropertyNames};
+use crate::oracles::errors::integrity;
 use crate::oracles::failures::windowed_slos::{FRESH, SERVED, SLOWDOWN_KIND, WHOLE};
 use crate::oracles::failures::{available, latency_slo, linearizable, regular_register};
 use crate::oracles::progress::consensus_progress;
@@ -110,6 +111,12 @@ fn property_impacts<'a>(
             let reads = reads.filter(|read| (first.at..=until).contains(&read.ended));
             impacts.extend(of_requests(unit, reads.collect()));
         }
+    } else if property == integrity::KIND.property {
+        let reads = run.requests.iter().filter(|request| {
+            request.read == Some(BadRead::Wrong) && (since..=until).contains(&request.ended)
+        });
+        impacts.extend(of_requests(ImpactUnit::WrongRead, reads.collect()));
+        impacts.push(counted(ImpactUnit::SafetyViolation, findings.len()));
     } else if let Some((unit, mut requests)) = bad_window_requests(run, findings) {
         requests.retain(|request| request.ended >= since.min(first.at));
         impacts.extend(of_requests(unit, requests));
@@ -203,6 +210,9 @@ impl Impact<'_> {
     /// Returns the failure class that clients observe when this property is violated. If no class
     /// corresponds to the property, returns the kind of violation, such as `safety violation`.
     pub fn class(&self) -> String {
+        if self.unit == ImpactUnit::WrongRead {
+            return FailureClass::Value.title().to_owned();
+        }
         let names = self.names();
         let unobserved = || format!("{} violation", names.category().title());
         names.class.map_or_else(unobserved, |class| FailureClass::title(class).to_owned())

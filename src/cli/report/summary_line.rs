@@ -13,6 +13,7 @@ use crate::cli::output::text_layout::{WIDTH, count, format_thousands, percent};
 use crate::lab::Names;
 use crate::lab::assessment::Grade;
 use crate::lab::assessment::{Assessment, Unobserved};
+use crate::lab::session::read_checker::BadRead;
 use crate::lab::session::request_log::Status;
 use crate::oracles::finding::format_exact;
 use crate::oracles::{Finding, Severity};
@@ -191,7 +192,12 @@ impl ReportContext<'_> {
         }
         if faults.is_empty() {
             let is_analysed = incidents.iter().any(|incident| !incident.chains.is_empty());
-            let cause = if is_analysed { "No injected fault caused this" } else { "" };
+            let is_inconclusive = self.explained.iter().any(|explained| {
+                explained.chain.finding.property == worst.first.property
+                    && explained.brief.reruns.as_ref().is_some_and(|reruns| reruns.is_inconclusive)
+            });
+            let is_cleared = is_analysed && (self.faults.is_empty() || !is_inconclusive);
+            let cause = if is_cleared { "No injected fault caused this" } else { "" };
             return vec![cause.to_owned()];
         }
         let is_confirmed = incidents.iter().any(|incident| incident.is_confirmed());
@@ -216,10 +222,18 @@ impl ReportContext<'_> {
         causes.map(|cause| format!("{label}: {cause}")).collect()
     }
 
-    /// Returns the number of requests that failed, got an incomplete response, or were slow during
-    /// a gray failure.
+    /// Returns the number of requests that failed, got an incomplete or corrupt response, or were
+    /// slow during a gray failure.
     pub fn harmed_count(&self) -> u64 {
-        count_unsuccessful(self.run) + self.partial_count() + self.slow_count()
+        count_unsuccessful(self.run)
+            + self.partial_count()
+            + self.slow_count()
+            + self.corrupt_count()
+    }
+
+    /// Counts the corrupt reads. In gossip, one that a Byzantine node serves violates no guarantee.
+    fn corrupt_count(&self) -> u64 {
+        self.run.count(|request| request.read == Some(BadRead::Wrong))
     }
 
     /// Returns whether the scenario is a service graph that a fault degraded or that missed an SLO.
@@ -258,6 +272,9 @@ impl ReportContext<'_> {
         let of_all =
             |some| format!("{} of {}", format_thousands(some), count(run.total(), "request"));
         let mut effects = match (failed, harmed) {
+            _ if self.corrupt_count() > 0 => {
+                vec![format!("{} returned a wrong value", count(self.corrupt_count(), "read"))]
+            }
             (0, 0) if self.lacks_requests() => vec!["No request was made".to_owned()],
             (0, 0) if run.requests.is_empty() => Vec::new(),
             (1.., _) if run.count(|request| request.status == Status::Rejected) == failed => {

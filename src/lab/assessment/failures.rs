@@ -9,6 +9,7 @@ use super::{Assessment, Levels, Requests, Scope, properties};
 use crate::lab::service_levels::{Indicator, Recovery, Stats};
 use crate::lab::session::request_log::Counts;
 use crate::oracles::display_names::{self, FailureClass};
+use crate::oracles::errors::integrity;
 use crate::oracles::failures::windowed_slos::SLOWDOWN_KIND;
 use crate::oracles::{Finding, Severity};
 use crate::sim::collections::Sort;
@@ -123,7 +124,13 @@ fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'a>> {
     let last_bad_read = log.last(run.session.next_record(), Counts::wrong);
     let last_bad_read = last_bad_read.map(|read| read.at);
     let failure = |Episode { finding, ended }: Episode<'a>| match finding.grade {
-        Severity::Deviation | Severity::Breach => None,
+        Severity::Deviation => None,
+        // A corrupt value is an error until a client reads one.
+        Severity::Breach
+            if last_bad_read.is_none() || !properties::is(finding, &[&integrity::KIND]) =>
+        {
+            None
+        }
         Severity::Stall if run.is_error(finding) => None,
         Severity::Stall => Some((FailureKind::Stall(Cow::Borrowed(finding)), ended.is_some())),
         // The service levels measure a slowdown more precisely than this oracle does.
@@ -132,7 +139,7 @@ fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'a>> {
             Some((FailureKind::Violation(finding), ended.is_some()))
         }
         // The oracle reports only the first incorrect read of each key, so ask the request log.
-        Severity::Failure => {
+        Severity::Failure | Severity::Breach => {
             let last: Instant = finding.at.max(last_bad_read.unwrap_or_default());
             let is_healed = !run.faults.is_empty() && run.active_fault().is_none();
             let is_over = is_healed && run.ago(last) > QUIET;

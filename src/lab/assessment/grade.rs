@@ -56,7 +56,7 @@ impl Assessment<'_> {
         let findings = verdicts.iter().filter_map(|verdict| verdict.first.as_ref());
         let counts = self.counts_since(Instant::ZERO);
         let misses_slo = self.session.objectives().iter().any(|it| it.status == Status::Missed);
-        let is_degraded = counts.failed() + counts.slow > 0 || misses_slo;
+        let is_degraded = counts.failed() + counts.slow + counts.wrong_reads > 0 || misses_slo;
         let of_requests = if is_degraded { Grade::Degraded } else { Grade::Ok };
         let bound = self.session.scenario().bounds.progress_within;
         let unobserved = self.unobserved().into_iter().map(|it| match it {

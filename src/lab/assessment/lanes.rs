@@ -12,8 +12,9 @@ use super::{
 };
 use crate::lab::service_levels::RequestGroup;
 use crate::lab::session::request_log::{BURST_GAP, Suffering};
-use crate::oracles::errors::{membership_accuracy, two_leaders};
+use crate::oracles::errors::{integrity, membership_accuracy, two_leaders};
 use crate::oracles::failures::windowed_slos::{SERVED, SLOWDOWN_KIND, WHOLE, WINDOW};
+use crate::oracles::progress::eventual_accuracy;
 use crate::oracles::{Finding, Severity};
 use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, ProcessState, Span};
@@ -273,6 +274,9 @@ impl<'a> Assessment<'a> {
                     wrong.push(Bar::at(finding.at));
                     add(FailureKind::Violation(first), std::mem::take(&mut wrong));
                 }
+                _ if properties::is(finding, &[&integrity::KIND]) => {
+                    add(FailureKind::Violation(finding), std::mem::take(&mut wrong));
+                }
                 _ if properties::is(finding, &[&SERVED]) && !failed.is_empty() => {}
                 (Severity::Failure, _) => add(FailureKind::Violation(finding), bars),
                 (Severity::Stall, _) if !self.is_error(finding) => {
@@ -282,6 +286,10 @@ impl<'a> Assessment<'a> {
             }
         }
         for stall in self.session.silent_stalls().filter(|it| !self.is_error(&it.finding)) {
+            // A false suspicion that has ended did not last, so its oracle no longer counts it.
+            if properties::is(&stall.finding, &[&eventual_accuracy::KIND]) {
+                continue;
+            }
             let bar = Bar { start: self.onset(&stall.finding), end: stall.last };
             add(FailureKind::Stall(Cow::Borrowed(&stall.finding)), vec![bar]);
         }

@@ -8,6 +8,7 @@ use imbl::OrdMap;
 use crate::lab::Scenario;
 use crate::lab::scenario::build_simulation::judged;
 use crate::oracles::Operation;
+use crate::oracles::errors::integrity;
 use crate::oracles::failures::{linearizable, regular_register};
 use crate::sim::client::DELETED;
 use crate::sim::{Address, ClientReport, EventKind, Instant, Op, Outcome, Record};
@@ -35,14 +36,21 @@ pub(crate) struct ReadChecker {
     writes: OrdMap<(u64, u64), Write>,
     /// By key and time, the latest start of any write that was visible by then.
     newest_visible: OrdMap<(u64, Instant), Instant>,
+    /// Whether the protocol guarantees only that a value was written, and not that it is recent.
+    allows_stale: bool,
 }
 
 impl ReadChecker {
-    /// Returns a checker, unless the scenario's protocol allows stale reads.
+    /// Returns a checker, unless the scenario's protocol guarantees nothing about reads.
     pub(crate) fn new(scenario: &Scenario) -> Option<ReadChecker> {
         let is_fresh =
             |it: &&str| [linearizable::KIND.property, regular_register::KIND.property].contains(it);
-        judged(scenario).iter().any(is_fresh).then(ReadChecker::default)
+        let properties = judged(scenario);
+        let allows_stale = !properties.iter().any(is_fresh);
+        if allows_stale && !properties.contains(&integrity::KIND.property) {
+            return None;
+        }
+        Some(ReadChecker { allows_stale, ..ReadChecker::default() })
     }
 
     /// Takes note of a write's start or end, and of a value that was read.
@@ -106,6 +114,9 @@ impl ReadChecker {
                 None => return Some(BadRead::Wrong),
             },
         };
+        if self.allows_stale {
+            return None;
+        }
         let before = Instant(called_at.0.checked_sub(1)?);
         (self.newest_visible_at(key, before)? > visible_at).then_some(BadRead::Stale)
     }

@@ -4,9 +4,11 @@ use super::{Context, Said};
 use crate::lab::text::statements;
 use crate::oracles::Subject;
 use crate::oracles::finding_facts::{self, Evidence};
-use crate::sim::event_and_timer_text::note_text;
 use crate::sim::event_and_timer_text::short_serial;
-use crate::sim::{Address, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record};
+use crate::sim::event_and_timer_text::{format_thousands, note_text};
+use crate::sim::{
+    Address, ClientReport, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent, Record,
+};
 
 pub(super) fn invented_value(evidence: &Evidence<'_>) -> Option<String> {
     let Subject::Key(key) = evidence.finding.subject else { return None };
@@ -128,6 +130,17 @@ pub(super) fn conflicting_successes(context: &Context<'_>, usual: Said) -> Said 
     let successes = statements::conflicting_successes(context.session);
     let sequel = successes.map(|it| (true, statements::describe_successes(it, context.values)));
     Said { sequel, ..usual }
+}
+
+/// Adds that corrupt values have reached clients, if they have.
+pub(super) fn corrupt_reads(context: &Context<'_>, usual: Said) -> Said {
+    let session = context.session;
+    let reads = match session.requests().counts(Instant::ZERO, session.next_record()).wrong_reads {
+        0 => return usual,
+        1 => "1 read returns".to_owned(),
+        count => format!("{} reads return", format_thousands(count.into())),
+    };
+    Said { sequel: Some((true, format!("{reads} a value that no client wrote"))), ..usual }
 }
 
 /// Says what keeps a replaced leader in its role.

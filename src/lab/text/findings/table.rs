@@ -137,7 +137,8 @@ pub(super) static TABLE: &[Wording] = &[
         "{at} got a corrupt value of {who}",
         "Where does the corrupt value come from?",
         "{at} gets a value of {who} that no client wrote",
-    ),
+    )
+    .with_special_statement(special::corrupt_reads),
     row(
         &deleted_item_reappears::KIND,
         "deleted key {who} reappeared",
