@@ -213,8 +213,11 @@ impl CauseAnalysis {
         let harmed = self.harmed_requests();
         let outcomes = detector.fates.of(&harmed.iter().map(|it| it.request).collect());
         let primitives = original.primitives.iter().filter(|it| faults.contains(&it.0));
+        // If no client has been told of an abort, only the decision itself is left to explain.
+        let is_decision = self.focus.is_abort && harmed.is_empty();
         let failure = Failure {
             class: match harm {
+                _ if is_decision => ExplainedFailures::Both,
                 Some(Harm::Unsafe(_)) => ExplainedFailures::Safety,
                 Some(_) => ExplainedFailures::Liveness,
                 None => ExplainedFailures::Both,
@@ -224,7 +227,7 @@ impl CauseAnalysis {
             harmed: &harmed,
             is_partial: harm == Some(Harm::Partial),
             outcomes: &outcomes,
-            is_single_violation: harm.is_none_or(|harm| !harm.is_outage()),
+            is_single_violation: is_decision || harm.is_none_or(|harm| !harm.is_outage()),
             causes: (onset.is_some() || matches!(self.verdict, Verdict::Causes(_)))
                 .then_some((&faults, &targets)),
             primitives: primitives.map(|(fault, it)| (*fault, &**it)).collect(),

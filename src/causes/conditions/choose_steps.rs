@@ -187,6 +187,9 @@ fn spreads_to(cause: &Step<'_>, effect: &Step<'_>, group: Group<'_>) -> bool {
                 && effect.faults.is_empty()
                 && cause.first().began() <= effect.first().first().at
         }
+        (K::CallsFail { .. } | K::Timeouts { .. }, K::LoadRise { .. }) => {
+            !effect.is_on_path && !cause.faults.is_empty() && is_same(one.node, other.node)
+        }
         // A slow call is dated from its start, so an outer one seems to precede the faulty one within it.
         (
             K::SlowResponses { impairment: Some(_), .. },

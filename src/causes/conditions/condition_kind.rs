@@ -241,6 +241,8 @@ pub(crate) enum ConditionKind {
         transaction: Request,
         commit: bool,
     },
+    /// The peer asks the node about a transaction on which it has not voted, so it aborts.
+    AbortsUnvoted(Request),
 
     /// The node reports a protocol-specific event that no other variant covers. Holds the event's
     /// two numeric arguments.
@@ -459,6 +461,7 @@ impl ConditionKind {
             Self::TimestampsReversed { .. } => ("reversed timestamps", (Safety, Deciding)),
             Self::AppliedTwice { .. } => ("applied twice", (Safety, Deciding)),
             Self::TransactionOutcome { .. } => ("transaction outcome", (Both, Key)),
+            Self::AbortsUnvoted(_) => ("abort before voting", (Liveness, Deciding)),
             Self::OtherEvent(..) => ("protocol event", (Both, Supporting)),
         }
     }
@@ -589,6 +592,7 @@ impl ConditionKind {
                 | ConditionKind::TimestampsReversed { .. }
                 | ConditionKind::AppliedTwice { .. }
                 | ConditionKind::TransactionOutcome { .. }
+                | ConditionKind::AbortsUnvoted(_)
         )
     }
 }

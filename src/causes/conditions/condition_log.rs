@@ -171,6 +171,8 @@ impl Condition {
 #[derive(Debug, Default)]
 pub(crate) struct ConditionLog {
     pub conditions: Vec<Condition>,
+    /// For each participant and `request_key` that it was in doubt about, when it learned the outcome.
+    pub doubts: BTreeMap<(Address, u64), Option<Instant>>,
     /// For each recurring event, such as a drop on one link, the index of its latest series.
     latest: BTreeMap<Fact, usize>,
 }

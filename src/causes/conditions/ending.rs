@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::ConditionDetector;
 use super::condition_kind::ConditionKind;
-use super::condition_log::{Condition, Fact};
+use super::condition_log::{Condition, ConditionLog, Fact};
 use super::step::Step;
 use crate::sim::{Address, DecisionKind, DropReason, EventKind, Instant, Record};
 
@@ -52,6 +52,22 @@ impl Totals {
         };
         let total = self.0.entry(counted).or_default();
         *total = (total.0 + 1, record.at);
+    }
+}
+
+/// If a condition says that a node goes on waiting, returns when it stopped, if it has.
+pub(super) fn end_of_wait(condition: &Condition, log: &ConditionLog) -> Option<Instant> {
+    match condition.fact.kind {
+        ConditionKind::Decided { kind: DecisionKind::StaysInDoubt(_), .. } => {
+            let mut last = Instant::ZERO;
+            for event in condition.events() {
+                let end = *log.doubts.get(&(condition.fact.node?, event.size))?;
+                last = last.max(end?);
+            }
+            Some(last)
+        }
+        ConditionKind::Reported("in doubt", _) => Some(condition.state()?.to?.at),
+        _ => None,
     }
 }
 

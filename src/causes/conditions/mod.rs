@@ -32,9 +32,10 @@ use throughput::Throughput;
 use crate::lab::Scenario;
 use crate::lab::scenario::message_facts::MessageFacts;
 use crate::lab::text::values::ValueNames;
+use crate::oracles::failures::available;
 use crate::oracles::finding_facts::{self, Evidence, Request};
 use crate::oracles::{Signal, Subject};
-use crate::sim::{Address, ClientReport, EventId, EventKind, Record};
+use crate::sim::{Address, ClientReport, EventId, EventKind, ProtocolEvent, Record};
 
 /// The requests, nodes and trace records involved in the failure being explained. Conditions that
 /// concern a single request are logged only for these requests.
@@ -58,6 +59,8 @@ pub(crate) struct Focus {
     pub is_of_queue: bool,
     /// Whether a single read shows the failure, because no client wrote its value.
     pub is_invented_value: bool,
+    /// Whether the failure is the abort of one transaction.
+    pub is_abort: bool,
 }
 
 impl Focus {
@@ -88,6 +91,11 @@ impl Focus {
             key: if let Subject::Key(key) = finding.subject { Some(key) } else { None },
             is_of_queue: evidence.is_of_queue(),
             is_invented_value: evidence.is_invented_value(),
+            is_abort: finding.property == available::KIND.property
+                && matches!(
+                    evidence.protocol_event(),
+                    Some(ProtocolEvent::TransactionEnded { .. })
+                ),
         }
     }
 

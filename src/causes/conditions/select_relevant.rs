@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
 use super::condition_log::{Condition, ConditionLog, Support, request_key};
+use super::ending::end_of_wait;
 use super::exposure::{self, Exposure, Harmed, Period, Reach};
 use super::step::Step;
 use super::{Focus, choose_steps, fault_links, violation};
@@ -81,6 +82,8 @@ pub(crate) fn explanation_steps<'a>(
     relevant.retain(|it| {
         failure.can_be_explained_by(it, &requests) && (is_caused(it) || failure.requires(it))
     });
+    relevant
+        .retain(|condition| end_of_wait(condition, log).is_none_or(|end| !failure.outlasts(end)));
     let mut groups: BTreeMap<_, Vec<&Condition>> = BTreeMap::new();
     for condition in relevant {
         let fact = &condition.fact;
@@ -111,10 +114,25 @@ pub(crate) fn explanation_steps<'a>(
     all.retain(|it| it.count() >= it.main().fact.kind.occurrences_min());
     violation::drop_later_losses(&mut all);
     drop_stray_unread_messages(&mut all);
+    let outcomes: Vec<Step> =
+        failure.outcomes.iter().map(|outcome| failure.step(vec![outcome], &exposure)).collect();
+    if !all.iter().chain(&outcomes).any(Step::shows_saturation) {
+        discount_load(&mut all);
+    }
     all.order_by_key(|step| failure.rank(step));
-    let outcomes = failure.outcomes.iter().map(|it| failure.step(vec![it], &exposure)).collect();
     let faults: Vec<_> = failure.causes.into_iter().flat_map(|it| it.0).copied().collect();
     choose_steps::choose(outcomes, all, &faults, group)
+}
+
+/// Extra load harms no request while there is capacity for it. Its size is still worth knowing.
+fn discount_load(steps: &mut Vec<Step<'_>>) {
+    steps.retain(|step| step.main().fact.kind != ConditionKind::Retries);
+    for step in steps {
+        if matches!(step.main().fact.kind, ConditionKind::LoadRise { .. }) && step.faults.is_empty()
+        {
+            step.is_on_path = false;
+        }
+    }
 }
 
 /// Keeps an unread message only if another step is the timeout that overtook it.
@@ -185,6 +203,18 @@ impl Failure<'_> {
             && condition.extent(self.lead_up) > 0
             && !self.is_told_by_outcomes(condition)
             && !(self.is_itself)(condition)
+    }
+
+    /// Returns whether a node's wait that ended at `end` was over too early to explain the failure.
+    fn outlasts(&self, end: Instant) -> bool {
+        if self.harmed.is_empty() {
+            return self.focus.is_abort || end < self.period.1;
+        }
+        // A request that spent most of its time after the end was waiting for something else.
+        self.harmed.iter().all(|request| {
+            let (began, ended) = request.period;
+            end.0 < began.0.midpoint(ended.0)
+        })
     }
 
     /// Returns whether a condition must be mentioned even if it also occurs without the faults.
@@ -274,7 +304,9 @@ impl Failure<'_> {
                 (step.is_on_path, limit) = (false, Importance::Supporting);
             }
             // That the leader is impaired only repeats the fault, unless requests wait for it.
-            if matches!(kind, ConditionKind::RoleImpaired { .. }) && self.causes.is_some() {
+            if matches!(kind, ConditionKind::RoleImpaired { .. })
+                && (self.causes.is_some() || self.focus.is_abort)
+            {
                 limit = Importance::Supporting;
             }
         } else if let ConditionKind::Decided { kind: DecisionKind::StaysInDoubt(_), .. } = kind {
@@ -306,7 +338,9 @@ impl Failure<'_> {
     fn rank(&self, step: &Step<'_>) -> impl Ord + use<> {
         let Step { weight, importance, .. } = step;
         let since = step.first().began().0;
-        let time = if self.is_single_violation { u64::MAX - since } else { since };
+        // The first thing that goes wrong dooms a transaction.
+        let prefers_latest = self.is_single_violation && !self.focus.is_abort;
+        let time = if prefers_latest { u64::MAX - since } else { since };
 
         let restates_fault = !self.is_single_violation && step.main().fact.kind.is_obvious();
         let fact = &step.main().fact;

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::Condition;
+use super::request_fates::Fate;
 use super::throughput::Rates;
-use crate::sim::{Address, EventId, FaultId};
+use crate::sim::{Address, CallFailure, EventId, FaultId};
 
 /// Conditions of one kind that are reported together.
 #[derive(Debug)]
@@ -51,6 +52,23 @@ impl<'a> Step<'a> {
 
     pub fn is_capacity(&self) -> bool {
         matches!(self.main().fact.kind, ConditionKind::OverCapacity { .. })
+    }
+
+    /// Returns whether the harmed requests met a shortage of workers, connections or queue space.
+    pub fn shows_saturation(&self) -> bool {
+        use CallFailure::{ConnectionLimit, Overloaded, PoolTimeout};
+        use ConditionKind as K;
+        let is_shortage = match &self.main().fact.kind {
+            K::OverCapacity { .. }
+            | K::QueueFull
+            | K::Queueing
+            | K::WorkersBlocked { .. }
+            | K::Reported("overloaded", _)
+            | K::CallsFail { reason: ConnectionLimit | Overloaded | PoolTimeout, .. } => true,
+            K::Attempts(fates) => matches!(fates[0].0, Fate::Shed | Fate::Failed(Overloaded)),
+            _ => false,
+        };
+        is_shortage && !self.is_marginal
     }
 
     pub fn is_rate(&self) -> bool {

@@ -177,6 +177,8 @@ impl<'a> BriefWriter<'a> {
             if !fates[0].0.has_reason() && !matches!(fates[0].0, Fate::Failed(_)));
         let exhibit = Exhibit::of_retry(self.session, main)
             .unwrap_or_else(|| Exhibit::of(step, &self.harmed, self.throughput));
+        // Without this rule, a reader would expect a retry to save the request.
+        let explains_no_retry = matches!(main.fact.kind, K::Attempts(_)) && rule.is_some();
         self.errors.push(Candidate {
             line: Line::new(Stage::Error, text, error.at, exhibit),
             importance,
@@ -185,7 +187,7 @@ impl<'a> BriefWriter<'a> {
             rule,
             faults: step.faults.clone(),
             is_on_path: step.is_on_path,
-            is_essential: step.is_essential,
+            is_essential: step.is_essential || explains_no_retry,
         });
     }
 
@@ -438,7 +440,7 @@ impl<'a> BriefWriter<'a> {
         lines.splice(0..0, rule.clone());
         let is_failure = matches!(finding.grade, Severity::Failure | Severity::Stall);
         let gap = chain
-            .has_gap()
+            .has_gap(session)
             .then(|| "the analysis cannot tell how this leads to the failure".to_owned());
         let mut last = Vec::from_iter(
             gap.map(|text| Line { exhibit: Exhibit::Lanes, ..line(Stage::Error, text) }),
@@ -460,11 +462,12 @@ impl<'a> BriefWriter<'a> {
 
         self.add_sharing(&ids, size.map(|it| it.0));
         // The sentence of a scripted fault already says which message or node it acts on.
-        let needs_step =
-            |id: &FaultId| !chain.has_gap() && !session.is_scripted(*id) && chain.is_harmful();
+        let needs_step = |id: &FaultId| {
+            !chain.has_gap(session) && !session.is_scripted(*id) && chain.is_harmful()
+        };
         let needed: Vec<_> = ids.iter().copied().filter(needs_step).collect();
         // If a rule is off, every other step is one that the protocol allows, and decides nothing.
-        let may_mark = !chain.has_gap() && rule.is_none();
+        let may_mark = !chain.has_gap(session) && rule.is_none();
         let mut errors = self.error_lines((room, may_mark), &needed, finding.at);
         if let Some(breach) = breach {
             errors.insert(errors.partition_point(|it| it.at <= breach.at), breach);

@@ -98,10 +98,15 @@ impl Chain {
     }
 
     /// Returns whether a fault is blamed for harm, but no error leads from the one to the other.
-    pub(crate) fn has_gap(&self) -> bool {
+    pub(crate) fn has_gap(&self, session: &Session) -> bool {
         let harm = Harm::of(&self.finding).filter(|_| self.is_harmful());
         let Some(harm) = harm.filter(|_| !self.faults.is_empty()) else { return false };
-        !self.errors.iter().any(|error| *error != self.finding && conditions::is_link(error, harm))
+        let scenario = session.scenario();
+        let rule = scenario.characteristics(session.custom_protocol().is_some()).quorum_rule;
+        let can_miss_writes = rule.can_miss_writes(scenario.nodes.into());
+        !self.errors.iter().any(|error| {
+            *error != self.finding && conditions::is_link(error, harm, can_miss_writes)
+        })
     }
 
     /// Admits a gap between the first fault and the failure, if there is one.
@@ -109,7 +114,7 @@ impl Chain {
         let starts = session.faults().into_iter().map(|(fault, _)| fault);
         let starts = starts.filter(|fault| self.faults.iter().any(|named| named.fault == fault.id));
         let (from, to) = (starts.map(|fault| fault.at).min()?, self.finding.at);
-        self.has_gap().then(|| {
+        self.has_gap(session).then(|| {
             format!("The analysis cannot tell how the fault at {from} led to this at {to}.")
         })
     }

@@ -113,6 +113,7 @@ impl Claim<'_> {
             K::TimestampsReversed { newer, older } => it.timestamps_are_reversed(newer, older),
             K::AppliedTwice { write, is_restamped } => it.arrives_twice(write, is_restamped),
             K::TransactionOutcome { transaction: id, commit } => it.ends_transaction(id, commit),
+            K::AbortsUnvoted(id) => it.ends_transaction(id, false),
             K::OtherEvent(numbers) => it.notes(&ProtocolEvent::Other(it.label, numbers)),
         }
     }

@@ -14,6 +14,7 @@ mod message_claims;
 mod paths;
 mod questions;
 mod raw_trace;
+mod relevance;
 mod reruns;
 mod sentence;
 mod service_claims;

@@ -10,6 +10,11 @@ use crate::protocols::mesh::{Kind, ResolvedService, ServiceGraph};
 use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::sim::{Address, CallFailure, InstanceEvent, ProbeFailure, Span};
 
+pub(crate) const NO_TIME_TO_RETRY: &str =
+    "One attempt uses up the deadline, so no time is left for a retry";
+/// How many services upstream are searched for a deadline. A graph can have cycles.
+const DEADLINE_HOPS_MAX: usize = 4;
+
 /// A caller and a callee in a service graph, for describing the calls between them.
 #[derive(Clone, Copy)]
 pub(crate) struct Edge<'a> {
@@ -119,9 +124,44 @@ impl<'a> Edge<'a> {
             }
         };
         let (callee, percent) = (&self.callee.name, time.fraction_above(timeout) * 100.0);
-        self.callee.often_exceeds(timeout).then(|| {
-            format!("The service time of {callee} ({shape}) exceeds that in {percent:.0}% of calls")
-        })
+        if self.callee.often_exceeds(timeout) {
+            return Some(format!(
+                "The service time of {callee} ({shape}) exceeds that in {percent:.0}% of calls"
+            ));
+        }
+        let need = self.caller.need(self.dependency_index);
+        let is_last = need.tries > 1 && self.time_allowed(DEADLINE_HOPS_MAX)? <= need.timeout;
+        is_last.then(|| NO_TIME_TO_RETRY.to_owned())
+    }
+
+    /// Returns whether a deadline always passes before an attempt's own timeout does.
+    pub fn is_cut_short(self) -> bool {
+        let timeout = self.caller.need(self.dependency_index).timeout;
+        self.time_allowed(DEADLINE_HOPS_MAX).is_some_and(|allowed| allowed < timeout)
+    }
+
+    /// Returns the most time that a call can have for all its attempts, if a deadline limits that.
+    fn time_allowed(self, hops: usize) -> Option<Span> {
+        let own = self.caller.need(self.dependency_index).deadline;
+        own.into_iter().chain(self.time_inherited(hops)).min()
+    }
+
+    /// Returns the longest deadline of the requests that the caller serves, if they all have one.
+    fn time_inherited(self, hops: usize) -> Option<Span> {
+        if hops == 0 || self.caller.spec.message_queue.is_some() {
+            return None;
+        }
+        let mut longest = None;
+        for caller in &self.layout.parts {
+            for (dependency_index, callee) in caller.needs.iter().enumerate() {
+                if self.layout.parts[*callee].name == self.caller.name {
+                    let outer = Edge { caller, callee: self.caller, dependency_index, ..self };
+                    let timeout = caller.need(dependency_index).timeout;
+                    longest = longest.max(Some(outer.time_allowed(hops - 1)?.min(timeout)));
+                }
+            }
+        }
+        longest
     }
 
     /// Explains why the caller is still waiting for the callee when the request that it is serving

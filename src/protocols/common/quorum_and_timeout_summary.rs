@@ -22,6 +22,13 @@ pub(crate) enum QuorumRule {
     },
 }
 
+impl QuorumRule {
+    /// Returns whether a read quorum and a write quorum need not overlap among this many nodes.
+    pub(crate) fn can_miss_writes(self, nodes: usize) -> bool {
+        matches!(self, QuorumRule::ReadWrite { read, write } if usize::from(read + write) <= nodes)
+    }
+}
+
 /// How a protocol reacts when an expected message does not arrive in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimeoutReaction {

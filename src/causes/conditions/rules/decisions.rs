@@ -87,6 +87,9 @@ impl Rule for Decisions {
             let mut fact = Fact { peer: kind.peer(), ..Fact::at_node(who, decided) };
             match kind {
                 DecisionKind::SplitsVote(_) => return self.split = Some((fact, record.clone())),
+                DecisionKind::StaysInDoubt(_) => {
+                    log.doubts.insert((who, request.map_or(0, request_key)), None);
+                }
                 DecisionKind::ForwardsRequest(primary)
                     if seen.cluster.impairment(primary) == Some(Impairment::Gray) =>
                 {
@@ -104,7 +107,12 @@ impl Rule for Decisions {
             ProtocolEvent::Role { role: Role::Leader, .. } => self.split = None,
             ProtocolEvent::TransactionEnded { transaction, commit } => {
                 let transaction = (transaction.client, transaction.serial);
+                if let Some(end) = log.doubts.get_mut(&(node, request_key(transaction))) {
+                    end.get_or_insert(record.at);
+                }
+                // An abort does not explain itself.
                 if seen.focus.requests.contains(&transaction)
+                    && !seen.focus.is_abort
                     && self.outcomes.insert((transaction, commit))
                 {
                     let kind = ConditionKind::TransactionOutcome { transaction, commit };

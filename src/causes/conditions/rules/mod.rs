@@ -20,6 +20,7 @@ mod service_calls;
 #[cfg(test)]
 mod tests;
 mod unread_messages;
+mod unvoted_aborts;
 
 use std::fmt::Debug;
 
@@ -55,6 +56,9 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     rules.push(Box::<leadership::Leadership>::default());
 
     rules.push(Box::<quorum::Quorum>::default());
+    if scenario.protocol.facts().runs_transactions {
+        rules.push(Box::<unvoted_aborts::UnvotedAborts>::default());
+    }
     if scenario.characteristics(false).lock_service.is_some() {
         rules.push(Box::<late_writes::LateWrites>::default());
     }

@@ -28,6 +28,8 @@ pub(super) struct TrafficMeter {
     /// If the request rate in the last completed interval was far above the baseline, the time at
     /// which that interval ended. Otherwise `None`.
     high_until: Option<Instant>,
+    /// Whether the last completed interval was part of a rise.
+    has_risen: bool,
 }
 
 /// An interval in which the request rate was far above `normal`.
@@ -47,8 +49,8 @@ impl LoadRise {
 }
 
 impl TrafficMeter {
-    /// Counts one request. Returns the interval that just ended if it had about twice the baseline
-    /// request rate or more.
+    /// Counts one request. Returns the interval that just ended if it is part of a rise to about
+    /// twice the baseline request rate or more.
     pub fn count_request(&mut self, seen: &Observation<'_>) -> Option<LoadRise> {
         let now = seen.record.at.0 / RATE_INTERVAL.0;
         let (interval, count) = self.interval;
@@ -57,16 +59,21 @@ impl TrafficMeter {
             return None;
         }
         self.high_until = None;
+        let had_risen = std::mem::take(&mut self.has_risen);
         if seen.cluster.last_fault.is_none() {
             // Clients start during the first interval, so it counts only until there is another.
             let earlier = if interval == 1 { (0, 0) } else { self.baseline };
             self.baseline = (earlier.0 + 1, earlier.1 + count);
-        } else if let Some(normal) = self.baseline.1.checked_div(self.baseline.0)
+        } else if let Some(normal) = self.baseline.1.checked_div(self.baseline.0) {
             // The rate has risen if it is at least 1.8 times normal plus 15 requests. The extra 15
             // keep random variation at low rates from counting as a rise.
-            && count >= normal * 9 / 5 + 15
-        {
-            self.high_until = Some(seen.record.at);
+            if count >= normal * 9 / 5 + 15 {
+                self.high_until = Some(seen.record.at);
+            } else if !had_risen || count * 2 <= normal * 3 {
+                return None;
+            }
+            // A rise includes its quieter seconds, or its mean rate would be overstated.
+            self.has_risen = true;
             let since = Instant(interval * RATE_INTERVAL.0)
                 .max(seen.cluster.last_fault.unwrap_or_default());
             return Some(LoadRise { normal, since, count });

@@ -116,12 +116,14 @@ impl Replicas {
                 }
             }
             // Log only the read that exposed the violation. That read is the last record in the
-            // finding's evidence.
+            // finding's evidence, unless the oracle only noticed a passed deadline at that record.
             ClientReport::Returned {
                 call,
                 op: Op::Read { key },
                 outcome: Outcome::Read(value),
-            } if seen.focus.evidence.last() == Some(&seen.record.id) => {
+            } if seen.focus.evidence.last() == Some(&seen.record.id)
+                && seen.focus.requests.contains(&(call.client, call.serial)) =>
+            {
                 let Some(from) = self.responder else { return };
                 let write = value.and_then(|value| self.writes.get(&value)).map(|it| it.request);
                 let kind =

@@ -56,6 +56,9 @@ fn storage_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Str
             let does = if *commit { "commits" } else { "aborts" };
             format!("{node} {does} {}", values.request(*transaction))
         }
+        ConditionKind::AbortsUnvoted(_) => {
+            format!("{node} has not voted yet, so it aborts and tells {}", it.peer)
+        }
         ConditionKind::Decided { kind, .. } => {
             decisions::sentence(fact.node?, *kind, narrator.terms, values)
         }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use super::{LISTED_NODES_MAX, Narrator, SentenceContext, SentenceWriter, impairment_phrase};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::step::Step;
+use crate::lab::text::service_explanations::Edge;
 use crate::lab::text::{message_label, service_explanations};
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::client::{ANSWER, CALL};
@@ -157,7 +158,9 @@ fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
         ConditionKind::Timeouts { impairment, is_cut, timeout } => {
             let calls = calls(impairment.filter(|_| !is_cut));
             let cut = if *is_cut { " while a fault cuts the link" } else { "" };
-
+            if narrator.edge(it.fact.peer, it.fact.node).is_some_and(Edge::is_cut_short) {
+                return Some(format!("{calls} time out at their deadline{cut}"));
+            }
             format!("{calls} time out after {}{cut}", format_rounded(*timeout))
         }
         ConditionKind::SlowResponses { impairment, .. } => {
@@ -195,6 +198,20 @@ fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
     })
 }
 
+/// Compares the mean rate during a rise in load with `normal`, in requests per second.
+fn compare_rate(step: &Step<'_>, normal: u64) -> String {
+    /// A lower rate is measured too roughly to divide by.
+    const NORMAL_MIN: u64 = 10;
+    if normal < NORMAL_MIN {
+        return "far more often than usual".to_owned();
+    }
+    let seconds = step.conditions.iter().flat_map(|condition| condition.events());
+    let requests: u64 = seconds.map(|second| second.size).sum();
+    let factor = requests as f64 / (step.count() * normal) as f64;
+    let decimals = usize::from(factor < 3.0);
+    format!("about {factor:.decimals$} times as often as usual")
+}
+
 fn load_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let (node, peer) = (narrator.service_name(it.fact.node), narrator.service_name(it.fact.peer));
     let (is_graph, all) = (narrator.layout.is_some(), &it.all_nodes);
@@ -203,10 +220,12 @@ fn load_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
             format!("{all} {} overloaded, with a full queue", it.verb("is", "are"))
         }
         ConditionKind::Queueing => format!("all workers of {all} are busy, and requests queue"),
-        ConditionKind::LoadRise { .. } if is_graph => {
-            format!("{peer} calls {node} far more often than usual")
+        ConditionKind::LoadRise { normal } if is_graph => {
+            format!("{peer} calls {node} {}", compare_rate(it.step, *normal))
         }
-        ConditionKind::LoadRise { .. } => "clients make far more attempts than usual".to_owned(),
+        ConditionKind::LoadRise { normal } => {
+            format!("clients make attempts {}", compare_rate(it.step, *normal))
+        }
         ConditionKind::Retries => {
             format!("retries by {} add to the load", if is_graph { &node } else { "clients" })
         }

@@ -74,7 +74,7 @@ pub(crate) fn error_name(error: &Finding) -> &'static str {
 }
 
 /// Returns whether an error is a step from a fault to `harm`, and not a symptom or a bystander.
-pub(crate) fn is_link(error: &Finding, harm: Harm) -> bool {
+pub(crate) fn is_link(error: &Finding, harm: Harm, can_miss_writes: bool) -> bool {
     match error.property {
         "elected"
         | "transaction outcome"
@@ -82,10 +82,11 @@ pub(crate) fn is_link(error: &Finding, harm: Harm) -> bool {
         | "protocol event"
         | "protocol decision"
         | "false answer"
-        | "old copy"
         | "gray failure"
         | "false alarm"
         | "breaker open" => false,
+        // If quorums need not overlap, a stale read needs no other error.
+        "old copy" => can_miss_writes,
         "asked in vain" | "slow answer" | "failed attempts" => error.subject != Subject::World,
         // Losing or delaying messages is never enough to break a guarantee.
         "away" | "dropped messages" | "background loss" | "overdue message" | "cut apart"
@@ -326,7 +327,7 @@ impl Narrator {
                 self.edge(*node, *peer)?.about_blocked_workers()?
             }
             (ConditionKind::BadRead { .. }, _, QuorumRule::ReadWrite { read, write, .. })
-                if usize::from(read + write) <= self.cluster_size =>
+                if protocol.quorum_rule.can_miss_writes(self.cluster_size) =>
             {
                 format!(
                     "With R = {read} and W = {write} of {}, a read can miss a write",

@@ -1,0 +1,53 @@
+//! Detects that the abort being explained was decided by a participant that had not voted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Rule;
+use crate::causes::conditions::Observation;
+use crate::causes::conditions::condition_kind::ConditionKind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::lab::scenario::message_facts::MessageFacts;
+use crate::sim::{Address, EventKind, ProtocolEvent};
+
+#[derive(Debug, Default)]
+pub(super) struct UnvotedAborts {
+    /// The coordinator of the transaction, and the participants that have voted on it.
+    involved: BTreeSet<Address>,
+    /// For each node, the sender of its first message about the transaction.
+    asked_by: BTreeMap<Address, Address>,
+}
+
+impl Rule for UnvotedAborts {
+    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, focus, .. } = *seen;
+        if !focus.is_abort {
+            return;
+        }
+        let Some(node) = record.who else { return };
+        let Some(request) = focus.subject else { return };
+        match &record.what {
+            EventKind::Delivered { from, detail }
+                if MessageFacts::of(detail, None).transaction == Some(request) =>
+            {
+                self.asked_by.entry(node).or_insert(*from);
+            }
+            EventKind::Noted(
+                ProtocolEvent::TransactionBegan { transaction, .. }
+                | ProtocolEvent::TransactionVoted { transaction, .. },
+            ) if (transaction.client, transaction.serial) == request => {
+                self.involved.insert(node);
+            }
+            // A crash may have come between the Prepare and the vote.
+            EventKind::Booted => {
+                self.asked_by.remove(&node);
+            }
+            _ if focus.evidence.contains(&record.id) && !self.involved.contains(&node) => {
+                if let Some(peer) = self.asked_by.get(&node) {
+                    let kind = ConditionKind::AbortsUnvoted(request);
+                    log.add_event(Fact::between(node, *peer, kind), record);
+                }
+            }
+            _ => {}
+        }
+    }
+}

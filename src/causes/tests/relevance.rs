@@ -1,0 +1,226 @@
+//! Tests that an explanation leaves out what did not matter to its failure, and keeps what did.
+
+use super::Trace;
+use super::paths::{Case, told};
+use super::sentence::number_after;
+use crate::causes::conditions::Focus;
+use crate::causes::conditions::condition_kind::ConditionKind as K;
+use crate::causes::{CauseAnalysis, Stage};
+use crate::lab::assessment::{Assessment, Grade};
+use crate::lab::text::service_explanations::NO_TIME_TO_RETRY;
+use crate::oracles::Signal;
+use crate::oracles::errors::false_suspicion;
+use crate::oracles::failures::no_lost_update;
+use crate::sim::{Address, EventKind, FaultId, Instant, Op, Outcome, ProtocolEvent, Reaction};
+
+#[test]
+#[ignore = "slow"]
+fn retries_are_not_blamed_while_there_is_spare_capacity() {
+    let graph = r#"until: "14s", protocol: Mesh({
+        "users": (rate: "60/s", depends_on: {"shop": (timeout: "2s")}),
+        "shop": (workers: 200, depends_on: {"stock": (timeout: "100ms", attempts: 4, pool: 200)}),
+        "stock": (service_time: "2ms")})"#;
+    let errors = Case(graph, &[r#"at: "5s", fault: Errors(node: Node("stock"), rate: 0.8)"#]);
+    let drops = Case(graph, &[r#"at: "5s", fault: Gray(node: Node("stock"), rate: 0.8)"#]);
+    for (case, seed) in [(errors, 1), (errors, 2), (drops, 3)] {
+        let (session, analysis) = case.explain(seed);
+        let steps = told(&analysis, &analysis.brief(&session));
+        for (line, fact, _) in &steps {
+            assert_ne!(fact.kind, K::Retries);
+            assert_eq!(
+                line.is_deciding,
+                matches!(fact.kind, K::CallsFail { .. } | K::Timeouts { .. })
+            );
+        }
+        let rise = steps.iter().find(|step| matches!(step.1.kind, K::LoadRise { .. }));
+        let text = &rise.expect("the load rises").0.text;
+        let factor = text.split(' ').find_map(|word| word.parse::<f64>().ok()).expect(text);
+        let attempts_per_call = 1.0 + 0.8 + 0.64 + 0.512;
+        assert!((factor - attempts_per_call).abs() < 0.5, "{text}");
+    }
+}
+
+const UNVOTED: Case = Case(
+    r#"protocol: TwoPhaseCommit(), nodes: 5, until: "3s", script: ["c1 writes k2 at n1",
+        "drop Prepare n1 -> n2", "crash n1 after 3 vote yes", "n5 times out"]"#,
+    &[],
+);
+
+#[test]
+fn a_doubt_explains_a_timeout_only_if_it_lasts() {
+    let blocked = Case(
+        r#"protocol: TwoPhaseCommit(), nodes: 5, until: "3s",
+            script: ["c1 writes k2 at n1", "crash n1 after 4 vote yes", "n5 times out"]"#,
+        &[],
+    );
+    for case in [UNVOTED, blocked] {
+        let (session, analysis) = case.explain(1);
+        let has_ended = session.newest_records().any(|record| {
+            matches!(record.what, EventKind::Noted(ProtocolEvent::TransactionEnded { .. }))
+        });
+        let errors = analysis.chain().errors;
+        let is_told = errors.iter().any(|error| error.property.ends_with("in doubt"));
+        assert_eq!(is_told, !has_ended, "{errors:#?}");
+    }
+}
+
+#[test]
+fn an_abort_is_traced_to_the_participant_that_had_not_voted() {
+    let three_phase = Case(
+        r#"protocol: ThreePhaseCommit(), nodes: 4, until: "1s", script: ["c1 writes k2 at n1",
+            "drop * n1 -> n4", "crash n1 after 2 vote yes", "n2 times out"]"#,
+        &[],
+    );
+    for case in [UNVOTED, three_phase] {
+        let mut session = crate::lab::Session::new(case.run(1, None).scenario().clone(), 1);
+        session.advance_to(Instant(150_000), u64::MAX);
+        let abort = Assessment::of(&session).abort().expect("it aborts");
+        let mut analysis = CauseAnalysis::new(&session, &abort);
+        analysis.finish();
+        let brief = analysis.brief(&session);
+        let steps = told(&analysis, &brief);
+        let (_, marked, _) = steps.iter().find(|step| step.0.is_deciding).expect(case.0);
+        let asked = session
+            .newest_records()
+            .find(|record| session.reaction(record.id) == Some(Reaction::AbortsUnvoted))
+            .expect("a participant is asked before it votes");
+        let EventKind::Delivered { from, .. } = asked.what else { panic!("{asked:?}") };
+        assert!(matches!(marked.kind, K::AbortsUnvoted(_)), "{:#?}", brief.lines);
+        assert_eq!([marked.node, marked.peer], [asked.who, Some(from)]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_lost_write_cites_no_read_that_merely_ends_when_it_is_noticed() {
+    let case = Case(
+        r#"protocol: QuorumStore(ask_first: false), nodes: 3, until: "3s",
+            workload: Register(clients: 6, rate_per_second: 150, routing: RoundRobin)"#,
+        &[r#"at: "1s", fault: ClockStep(node: Node("n3"), by: "+20s")"#],
+    );
+    let mut coincidences = 0;
+    for seed in 1..=3 {
+        let session = case.run(seed, None);
+        let trace = Trace::of(&session);
+        for finding in session.signals().filter_map(Signal::raised) {
+            let is_at_read = trace.client_requests().any(|request| {
+                matches!(request.op, Op::Read { .. })
+                    && request.ended.is_some_and(|(_, record)| record == finding.event)
+            });
+            if is_at_read && finding.property == no_lost_update::KIND.property {
+                coincidences += 1;
+                let log = super::detect(&trace, Focus::of(&session.evidence(finding)), None).log;
+                for condition in log.conditions {
+                    assert!(!matches!(condition.fact.kind, K::BadRead { .. }), "{condition:?}");
+                }
+            }
+        }
+    }
+    assert!(coincidences > 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn quorums_that_need_not_overlap_explain_a_stale_read() {
+    let case = Case(
+        r#"protocol: QuorumStore(read: 1, write: 1), nodes: 4, until: "4s",
+            workload: Register(routing: RoundRobin)"#,
+        &[r#"at: "500ms", fault: SlowLink(from: Node("n2"), to: All, by: "150ms")"#],
+    );
+    for seed in 1..=3 {
+        let (session, analysis) = case.explain(seed);
+        let brief = analysis.brief(&session);
+        assert!(!analysis.chain().has_gap(&session));
+        let marked = told(&analysis, &brief).into_iter().find(|step| step.0.is_deciding);
+        let kind = marked.map(|step| step.1.kind);
+        assert!(matches!(kind, Some(K::BadRead { .. })), "{:#?}", brief.lines);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_forged_read_in_gossip_is_wrong_and_a_stale_one_is_not() {
+    let unsigned = Case(
+        r#"protocol: Gossip(), nodes: 6, workload: Register(routing: RoundRobin), until: "3s""#,
+        &[r#"at: "1s", fault: Lie(nodes: Node("n4"), kind: Value)"#],
+    );
+    let signed = Case(
+        r#"protocol: Gossip(update_signatures: true), nodes: 6,
+            workload: Register(routing: RoundRobin), until: "3s""#,
+        unsigned.1,
+    );
+    for (case, seed) in [(unsigned, 1), (unsigned, 2), (signed, 3)] {
+        let session = case.run(seed, None);
+        let trace = Trace::of(&session);
+        let forged = trace.client_requests().filter(|read| {
+            let Some(Outcome::Read(Some(value))) = read.outcome else { return false };
+            trace.client_requests().all(|write| write.op != Op::Write { key: read.op.key(), value })
+        });
+        let forged = forged.count() as u64;
+        let run = Assessment::of(&session);
+        assert!(forged > 0 && run.grade() != Grade::Ok);
+        assert_eq!(u64::from(run.counts_since(Instant::ZERO).wrong()), forged);
+        if case.0 == unsigned.0 {
+            assert_eq!(run.failure_lanes().len(), 1);
+            let last = case.explain(seed).1.brief(&session).lines.pop().expect("it has lines");
+            assert_eq!((last.stage, number_after(&last.text, "")), (Stage::Failure, Some(forged)));
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_deadline_that_leaves_no_time_for_a_retry_is_told() {
+    let is_told = |case: Case| {
+        let (session, analysis) = case.explain(1);
+        analysis.brief(&session).lines.iter().any(|line| line.text.contains(NO_TIME_TO_RETRY))
+    };
+    for (outer, inner, is_expected) in [
+        ("", r#"attempts: 2, deadline: "400ms""#, true),
+        (r#"deadline: "300ms""#, "attempts: 2", true),
+        ("", r#"attempts: 2, deadline: "600ms""#, false),
+        ("", r#"attempts: 1, deadline: "400ms""#, false),
+    ] {
+        let graph = format!(
+            r#"until: "8s", protocol: Mesh({{
+            "users": (rate: "20/s", depends_on: {{"shop": (timeout: "2s", {outer})}}),
+            "shop": (depends_on: {{"stock": (timeout: "400ms", {inner})}}), "stock": ()}})"#
+        );
+        let case =
+            Case(graph.leak(), &[r#"at: "2s", fault: Gray(node: Node("stock"), rate: 0.7)"#]);
+        assert_eq!(is_told(case), is_expected, "{}", case.0);
+    }
+    assert!(is_told(Case(
+        r#"protocol: Raft(), nodes: 3, workload: Register(timeout: "1s", deadline: "1s"), until: "4s""#,
+        &[r#"at: "1s", fault: CrashStop(node: Leader)"#],
+    )));
+}
+
+#[test]
+fn a_false_suspicion_that_has_ended_leaves_no_failure_lane() {
+    let case = Case(
+        r#"protocol: PhiAccrual(monotonic_clock: false), nodes: 4, workload: Silent,
+            bounds: (progress_within: "2s"), until: "15s""#,
+        &[r#"at: "8s", fault: ClockStep(node: Node("n2"), by: "+30s")"#],
+    );
+    for seed in 1..=3 {
+        let session = case.run(seed, None);
+        let run = Assessment::of(&session);
+        assert!(run.all_findings().any(|found| found.property == false_suspicion::KIND.property));
+        assert!(session.silent_stalls().next().is_some());
+        assert_eq!((run.grade(), run.failure_lanes().len()), (Grade::Ok, 0));
+    }
+}
+
+#[test]
+fn a_forgery_that_signatures_prevent_activates_its_fault() {
+    let cluster = r#"protocol: Generals(depth: 1, signatures: true), nodes: 4, until: "1s""#;
+    let to_all = Case(cluster, &[r#"at: "0s", fault: Lie(nodes: Node("n2"), kind: Value)"#]);
+    let session = to_all.run(1, None);
+    let first = session.activation_of(FaultId(1)).and_then(|id| session.record(id));
+    assert_eq!(first.and_then(|record| record.who), Some(Address::Node(2)));
+    // A lieutenant relays nothing to the commander.
+    let to_commander =
+        Case(cluster, &[r#"at: "0s", fault: Lie(nodes: Node("n2"), kind: Value, to: Node("n1"))"#]);
+    assert_eq!(to_commander.run(1, None).activation_of(FaultId(1)), None);
+}
