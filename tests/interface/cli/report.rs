@@ -502,3 +502,30 @@ fn the_readme_shows_a_real_report() {
     let printed = super::commands::ends(&["run", "majority-crash"], 0);
     assert!(sample.lines().count() > 5 && printed.starts_with(sample), "{printed}");
 }
+
+#[test]
+fn a_refused_second_candidate_is_no_double_vote() {
+    for name in ["raft-split-vote", "raft-figure-8e"] {
+        let report = unwrapped(&fitting(&["run", name, "--full"]));
+        assert!(
+            report.contains("one vote per term") && !report.contains("double vote"),
+            "{report}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_mechanism_that_limited_the_harm_is_not_called_idle() {
+    let mut credited = 0;
+    for (rate, seed) in [(25, "1"), (25, "2"), (10, "3"), (15, "4")] {
+        let rate = format!("rate_per_second={rate}");
+        let flags = ["--full", "--seed", seed, "--set", &rate, "--set", "retry=true"];
+        let report = fitting(&[&["run", "leader-crash"], &flags[..]].concat());
+        if report.lines().any(|line| line.contains("limited by") && line.contains("retry")) {
+            credited += 1;
+            assert!(unwrapped(&report).contains("With --set retry=false, the run has"), "{report}");
+        }
+    }
+    assert!(credited > 0);
+}
