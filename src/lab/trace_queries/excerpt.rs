@@ -10,6 +10,7 @@ use crate::lab::text::values::ValueNames;
 use crate::oracles::finding::format_rounded;
 use crate::oracles::finding_facts::{self, Request};
 use crate::protocols::common::topic::Topic;
+use crate::protocols::facts::Leadership;
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::client::CALL;
 use crate::sim::collections::Sort;
@@ -351,12 +352,12 @@ impl<'a> Excerpt<'a> {
     pub fn add_counted(&mut self, id: EventId, kind: Option<&str>) {
         let Some(prompt) = topics::trigger(self.session, id) else { return };
         let EventKind::Delivered { detail: last, .. } = prompt.what else { return };
-        let topic = topics::of(self.session, prompt.id);
+        let topic = topics::of(self.session, if kind.is_some() { id } else { prompt.id });
         let counting = Span(COUNTING_HOPS * self.session.hop().0);
+        // A node that has fallen behind decides long after the votes have come.
+        let is_recent = |record: &&Record| kind.is_some() || prompt.at.since(record.at) <= counting;
         let mut senders = BTreeSet::new();
-        for record in
-            self.before(prompt.id).take_while(|record| prompt.at.since(record.at) <= counting)
-        {
+        for record in self.before(prompt.id).take(SEARCH_MAX).take_while(is_recent) {
             if let EventKind::Delivered { from, detail } = record.what
                 && record.who == prompt.who
                 && detail.kind.name == kind.unwrap_or(last.kind.name)
@@ -437,6 +438,12 @@ impl<'a> Excerpt<'a> {
                 ProtocolEvent::Role { role, .. } => {
                     format!("becomes {}", terms.role(*role))
                 }
+                // Two rival blocks can begin with the same write.
+                ProtocolEvent::Decided { .. }
+                    if self.session.facts().leadership == Leadership::Rotating =>
+                {
+                    "decides".to_owned()
+                }
                 ProtocolEvent::Decided { entry, .. } => {
                     format!("decides{}", value(entry.value))
                 }
@@ -449,7 +456,6 @@ impl<'a> Excerpt<'a> {
                     format!("{} {candidate}", terms.votes[0])
                 }
                 ProtocolEvent::Suspects(node) => format!("suspects {node}"),
-                ProtocolEvent::Accuses { culprit, .. } => format!("has proof against {culprit}"),
                 ProtocolEvent::Buries(node) => format!("declares {node} dead"),
                 ProtocolEvent::TransactionVoted { yes, .. } => {
                     if *yes { "votes YES" } else { "votes NO" }.to_owned()

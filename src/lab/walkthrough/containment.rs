@@ -2,9 +2,10 @@
 //! reserve that the cluster has had for it.
 
 use super::{Assumption, Fact, KeyEvent};
+use crate::faults::FaultSpec;
 use crate::lab::assessment::{AssessedFault, Assessment, FaultEffect, Leadership, State};
 use crate::lab::tour::Tour;
-use crate::sim::{DecisionKind as D, EventKind, ProtocolEvent};
+use crate::sim::{Address, DecisionKind as D, EventKind, ProtocolEvent};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Containment {
@@ -28,6 +29,12 @@ pub(crate) enum Containment {
     Termination,
     Deduplication,
     Retry,
+    /// A retry has been served without the faulty nodes.
+    OtherReplica,
+    /// The generals decide at the end of a round, whatever is missing then.
+    RoundDeadline,
+    /// A failure detector has not taken the silence for a crash.
+    Patience,
     CatchUp,
     RandomPeers,
     Refutation,
@@ -63,7 +70,7 @@ impl Containment {
             return shown;
         }
         let unseen = if run.failure().is_none() { Some(Containment::Unseen) } else { None };
-        reserve(run, Tour::of(run.session)?, fault).or(unseen)
+        retried(steps).or(reserve(run, Tour::of(run.session)?, fault)).or(unseen)
     }
 }
 
@@ -96,6 +103,14 @@ fn shown_by(run: &Assessment<'_>, step: &KeyEvent) -> Option<Containment> {
     })
 }
 
+fn retried(steps: &[KeyEvent]) -> Option<Containment> {
+    let Fact::Served { without, .. } = &steps.last()?.fact else { return None };
+    if steps.iter().all(|step| step.fact != Fact::Retries) {
+        return None;
+    }
+    Some(if without.is_empty() { Containment::Retry } else { Containment::OtherReplica })
+}
+
 /// Finds what the cluster had in reserve, given that no request has failed.
 fn reserve(run: &Assessment<'_>, tour: &Tour, fault: &AssessedFault) -> Option<Containment> {
     use FaultEffect as E;
@@ -104,17 +119,27 @@ fn reserve(run: &Assessment<'_>, tour: &Tour, fault: &AssessedFault) -> Option<C
     if fault.has_hit_leader && run.cluster.leadership == Leadership::Stable {
         return Some(Containment::Failover);
     }
+    let outvotes_lies =
+        tour.assumes.iter().any(|bound| bound.that == Assumption::FewLies && !bound.is_broken(run));
     match fault.effect {
         E::ConflictingMessages | E::FalseMessages | E::ReplayedMessages | E::CorruptData => {
-            let mut assumed = tour.assumes.iter();
-            assumed.find(|bound| bound.that == Assumption::FewLies && !bound.is_broken(run))?;
+            if !outvotes_lies {
+                return None;
+            }
             Some(match &run.cluster.voting {
                 Some(voting) => Containment::MatchingVotes { needed: voting.needed },
                 None => Containment::MajorityOfOrders,
             })
         }
         E::NodesDown | E::Paused | E::LostOutbound | E::LostInbound | E::LostBothWays => {
-            redundancy(run).or(retry)
+            let has_rounds = outvotes_lies && run.cluster.voting.is_none();
+            let is_patient = run.cluster.only_detects
+                && fault.effect != E::NodesDown
+                && fault.noticed_by_node().is_none();
+            redundancy(run)
+                .or(retry)
+                .or(has_rounds.then_some(Containment::RoundDeadline))
+                .or(is_patient.then_some(Containment::Patience))
         }
         E::DelayedMessages | E::PendingWrites => {
             redundancy(run).or(retry).or(Some(Containment::SpareTime))
@@ -136,13 +161,28 @@ fn redundancy(run: &Assessment<'_>) -> Option<Containment> {
         return Some(Containment::ChosenValue);
     }
     let active = run.faults.iter().filter(|fault| fault.healed.is_none()).chain(run.fault());
-    let faulty: Vec<_> = active.flat_map(|fault| &fault.targets).collect();
+    let faulty: Vec<_> = active.flat_map(|fault| impaired(run, fault)).collect();
     let voting = cluster.voting.as_ref()?;
     let others = voting.voters.iter().filter(|voter| !faulty.contains(voter)).count();
     let needs_faulty_leader = cluster.leadership == Leadership::Stable
-        && cluster.leaders.first().is_none_or(|(leader, _)| faulty.contains(&leader));
+        && cluster.leaders.first().is_none_or(|(leader, _)| faulty.contains(leader));
     if needs_faulty_leader || others < voting.needed {
         return None;
     }
     Some(Containment::Quorum { others, needed: voting.needed })
+}
+
+/// Lists the nodes that a quorum must do without. Of a faulty link, it can keep one end: the leader's.
+fn impaired(run: &Assessment<'_>, fault: &AssessedFault) -> Vec<Address> {
+    let is_of_links = matches!(
+        fault.fault.spec.inner(),
+        FaultSpec::ChannelOmission { .. } | FaultSpec::SlowLink { .. }
+    );
+    let leader = run.cluster.leaders.first().map(|(leader, _)| *leader);
+    let mut links = run.session.scene().links;
+    links.retain(|link| link.fault == fault.fault.id);
+    if !is_of_links || links.is_empty() {
+        return fault.targets.clone();
+    }
+    links.iter().map(|link| if Some(link.from) == leader { link.to } else { link.from }).collect()
 }

@@ -56,6 +56,12 @@ impl Moment {
                         Fact::DecidesOther { value: *value, peer: earlier.who, peers_value };
                 }
             }
+            // The suspicion is the point, and the election shows its result.
+            (Fact::Elected { .. }, Some(earlier))
+                if matches!(earlier.fact, Fact::Suspects { .. }) =>
+            {
+                return Some(Moment { at: event.at, ..Moment::of(earlier.clone()) });
+            }
             // A lost message decides nothing by itself.
             (Fact::Hit { .. } | Fact::DropsRequest { .. }, _) => {
                 event = story.events.last()?.clone()

@@ -98,7 +98,10 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         end,
         detector: None,
         is_forgery,
-        marks: moment.all().map(|it| Some(mark(moment, states.state(it), key, stamp))).collect(),
+        marks: moment
+            .all()
+            .map(|node| Some(mark(moment, states.state(node), key, stamp)))
+            .collect(),
     };
     let took = format_duration(took);
     let caption = match key {

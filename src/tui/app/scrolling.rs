@@ -44,8 +44,8 @@ pub(super) fn wheel(state: &mut State, pane: Option<Pane>, is_up: bool) {
             let before = lab.why.cursor.scroll;
             scroll_diagram(state, rows);
             // Beyond a sentence's evidence comes the next sentence.
-            if state.lab.as_ref().is_some_and(|it| {
-                it.why.cursor.scroll == before && it.selected_sentence().is_some()
+            if state.lab.as_ref().is_some_and(|lab| {
+                lab.why.cursor.scroll == before && lab.selected_sentence().is_some()
             }) {
                 perform(state, arrow);
             }

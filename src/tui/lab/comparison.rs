@@ -8,7 +8,9 @@ use crate::lab::following::Topic;
 use crate::lab::subject::Subject;
 use crate::lab::text::fault_descriptions::lasts;
 use crate::lab::tour::Comparison;
-use crate::lab::walkthrough::{Fact, Measure, Moment, Occasion, VERDICT_PERIOD, Walkthrough};
+use crate::lab::walkthrough::{
+    Fact, Link, Measure, Moment, Occasion, Outcome, VERDICT_PERIOD, Verdict, Walkthrough,
+};
 use crate::lab::{ComparisonRun, Fault, Seek, Session};
 use crate::oracles::Finding;
 use crate::sim::Instant;
@@ -167,15 +169,22 @@ impl Lab {
     fn contrast(&self) -> Option<Contrast> {
         let other = &self.other.as_ref()?.twin.session;
         let runs = [Assessment::with_scene(&self.session, &self.scene), Assessment::of(other)];
-        let moment = self.deciding_moment(&runs[0].faults.last()?.fault);
+        let own = runs[0].faults.last()?;
+        let moment = self.deciding_moment(&runs[0], &own.fault);
         let reply = match runs[1].faults.last() {
             Some(theirs) if self.compared.shares_fault => {
                 moment.counterpart(&until_repair(other, &theirs.fault), Some(&theirs.fault))
             }
             _ => moment.counterpart(other, None),
         };
+        let mut sides = [Side::of(&runs[0], moment), Side::of(&runs[1], reply)];
+        sides[1].has_moved_fault = self.compared.shares_fault
+            && runs[1].faults.last().is_some_and(|theirs| {
+                theirs.fault.at != own.fault.at
+                    || theirs.targets.len() == own.targets.len() && theirs.targets != own.targets
+            });
         Some(Contrast {
-            sides: [Side::of(&runs[0], moment), Side::of(&runs[1], reply)],
+            sides,
             results: if self.compared.shares_fault {
                 results::of(&runs, self.compared.suggestion)
             } else {
@@ -184,7 +193,7 @@ impl Lab {
         })
     }
 
-    fn deciding_moment(&self, fault: &Fault) -> Moment {
+    fn deciding_moment(&self, run: &Assessment<'_>, fault: &Fault) -> Moment {
         let subject = &self.compared.subject;
         let occasion = Occasion { fault: fault.clone(), at: fault.at, is_repair: false };
         // The user may have compared before the last step, or after a repair.
@@ -205,7 +214,13 @@ impl Lab {
             return duplicate;
         }
         let named = subject.finding.as_ref().filter(|finding| finding.at >= fault.at);
-        let is_beside_steps = !story.is_unsafe && named.is_some_and(Finding::is_safety);
+        // Steps in which the cluster copes do not show how it has stopped, or has become unsafe, since.
+        let has_stopped = Verdict::of(run, None)
+            .is_some_and(|verdict| verdict.outcome == Outcome::Stopped)
+            && story.events.last().is_some_and(|last| story.link(&last.fact) == Link::Reaction)
+            && story.experiment.is_some();
+        let is_beside_steps =
+            has_stopped || !story.is_unsafe && named.is_some_and(Finding::is_safety);
         if !is_beside_steps && let Some(step) = Moment::deciding(&self.session, &story) {
             return step;
         }

@@ -22,7 +22,7 @@ pub(crate) struct Explained {
 pub(crate) struct Explanations {
     pub cursor: WhyCursor,
     pub questions: Questions,
-    /// Whether the screen is open, but the run or its walkthrough has yet to get far enough.
+    /// Whether the screen is to be opened again, once the run or its walkthrough has got far enough.
     pub is_waiting: bool,
     /// The short explanation of each of `chains`.
     pub briefs: Vec<Explained>,

@@ -56,8 +56,11 @@ impl Questions {
     pub fn about(run: &Assessment<'_>, subject: &Subject, selected: Option<&Finding>) -> Questions {
         let all = episodes(run.session);
         let mut questions = Questions::default();
+        if subject.story.is_some() || run.failure().is_none() {
+            questions.containment = Containment::of(run, subject.steps());
+        }
         let first = selected.cloned().or_else(|| subject.question(run));
-        let first = first.or_else(|| masked_error(run, subject));
+        let first = first.or_else(|| masked_error(run, subject, questions.containment));
         let latest = run.last_failure().filter(|finding| finding.at >= run.current.requests.since);
         for finding in first.iter().chain(&subject.finding).chain(run.main_finding()).chain(latest)
         {
@@ -75,9 +78,6 @@ impl Questions {
         questions.named = subject.finding.as_ref().map(|finding| {
             (finding.clone(), Still::of(run.session, &Moment::of_finding(run.session, finding)))
         });
-        if subject.story.is_some() || run.failure().is_none() {
-            questions.containment = Containment::of(run, subject.steps());
-        }
         if !subject.steps().is_empty() || first.is_none() {
             questions.recap = Recap::of(run, subject, questions.containment);
             // Going back to a step selects its record, which may have a finding too.
@@ -125,17 +125,16 @@ impl Questions {
         let current = self.causes[..self.current].iter();
         current.min_by_key(|question| question.asked.grade == Severity::Deviation)
     }
-
-    /// Returns what has contained the fault, if the first page is open and does not say so itself.
-    pub fn untold_containment(&self) -> Option<Containment> {
-        let is_told = self.causes.first().is_some_and(|first| !first.asked.is_from_oracle());
-        if is_told || self.recap.is_some() || self.page > 0 { None } else { self.containment }
-    }
 }
 
-/// Returns the latest error that a mechanism has masked, unless the subject's steps show that.
-fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
-    if !subject.steps().is_empty() {
+/// Returns the latest error that a mechanism has masked, unless the subject's story accounts for that.
+fn masked_error(
+    run: &Assessment<'_>,
+    subject: &Subject,
+    containment: Option<Containment>,
+) -> Option<Finding> {
+    let is_known = containment.is_some_and(|known| known != Containment::Unseen);
+    if !subject.steps().is_empty() || subject.story.is_some() && is_known {
         return None;
     }
     let mut masked = contained(run.session, &[].into());
@@ -146,6 +145,19 @@ fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
 }
 
 impl Lab {
+    /// Returns whether a later page waits for its reruns. Until they are done, the trace may suggest
+    /// a fault that the first page has just left out.
+    pub(crate) fn is_cause_withheld(&self) -> bool {
+        self.why.questions.page > 0 && self.faults.len() > 1 && self.inquiry.is_some()
+    }
+
+    /// Returns what has contained the fault, if the first page is open and does not say so itself.
+    pub(crate) fn untold_containment(&self) -> Option<Containment> {
+        let Questions { recap, page, containment, .. } = &self.why.questions;
+        let is_told = self.explanation().is_some_and(|open| !open.finding.is_from_oracle());
+        if is_told || recap.is_some() || *page > 0 { None } else { *containment }
+    }
+
     /// Lists the sentences of the open page that can be selected.
     pub(crate) fn sentences(&self) -> Vec<Sentence<'_>> {
         let mut sentences = Vec::new();
@@ -164,7 +176,9 @@ impl Lab {
                     evidence,
                 });
             }
-        } else if let Some(explained) = self.explanation() {
+        } else if let Some(explained) = self.explanation()
+            && !self.is_cause_withheld()
+        {
             for (line, diagram) in explained.brief.lines.iter().zip(&explained.diagrams) {
                 let link = match line.stage {
                     Stage::Fault => Link::Fault,

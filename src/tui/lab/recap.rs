@@ -1,6 +1,6 @@
 //! The steps of a walkthrough once more, within the chain of fault, error and failure.
 
-use crate::lab::assessment::{AssessedFault, Assessment, Failure};
+use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind};
 use crate::lab::subject::Subject;
 use crate::lab::text::narration::as_sentence;
 use crate::lab::text::values::ValueNames;
@@ -8,7 +8,7 @@ use crate::lab::text::{fault_descriptions, statements};
 use crate::lab::walkthrough::{
     Containment, Fact, Link, Moment, Outcome, Verdict, Walkthrough, wording,
 };
-use crate::lab::{Names, Seek, Session};
+use crate::lab::{FaultStatus, Names, Seek, Session};
 use crate::oracles::{Finding, Severity};
 use crate::sim::Instant;
 use crate::tui::overview::illustration::{Illustration, Still};
@@ -61,7 +61,11 @@ impl Recap {
             recap.add_finding(run.session, story, finding);
         }
         if let Some(failure) = failure {
-            recap.add_failure(run, failure);
+            let mut failure = failure.clone();
+            if let FailureKind::Violation(latest) = failure.kind {
+                failure.kind = FailureKind::Violation(subject.in_place_of(latest));
+            }
+            recap.add_failure(run, &failure);
         }
         if let Some(containment) = containment {
             let link = if failure.is_some() { Link::Limit } else { Link::Containment };
@@ -82,6 +86,11 @@ impl Recap {
     /// Names the story's fault, and those that were active when it came.
     fn add_faults(&mut self, run: &Assessment<'_>, story: &Walkthrough) {
         let own = &story.occasion.fault;
+        if run.session.fault_history(own.id).activated.is_none() {
+            let text =
+                fault_descriptions::describe_with_status(run.session, own, FaultStatus::Dormant);
+            return self.add(Link::Fault, &format!("{text} ({})", own.id), own.at);
+        }
         let involved = run.faults.iter().rev().filter(|fault| {
             fault.fault.id == own.id || fault.healed.is_none_or(|healed| healed > own.at)
         });
@@ -137,7 +146,11 @@ impl Recap {
     /// Asks about the headline's finding, and adds what the steps leave unsaid about it.
     fn add_finding(&mut self, session: &Session, story: &Walkthrough, finding: &Finding) {
         let said = statements::of(session, finding, &ValueNames::of_run(session));
-        self.question = said.question;
+        // A participant's finding is about its oldest transaction, which may be another.
+        let is_blocked =
+            story.events.iter().any(|step| matches!(step.fact, Fact::KeepLocks { .. }));
+        self.question =
+            if is_blocked { "Why are the participants blocked?".to_owned() } else { said.question };
         if story.events.iter().any(|step| states_finding(&step.fact)) {
             return;
         }

@@ -132,9 +132,11 @@ pub(super) fn shown_request<'a>(
 ) -> Option<&'a Operation> {
     let history = summary.moment.session.panel().truth().history();
     let own = |request: &&Operation| request.call.0 == client;
-    if let Some((from, serial)) = summary.shot().and_then(|it| it.call)
+    let is_followed = summary.focus.is_some_and(|focus| !focus.is_hurrying);
+    let followed =
+        if is_followed { summary.shot().and_then(|shot| shot.call) } else { summary.request };
+    if let Some((from, serial)) = followed
         && from == client
-        && summary.focus.is_some_and(|it| !it.is_hurrying)
         && let Some(request) =
             history.open().chain(history.recent().rev()).find(|it| it.call == (client, serial))
     {

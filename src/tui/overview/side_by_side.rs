@@ -26,7 +26,7 @@ use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::assessment_text::fate;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_glyphs::{format_over_bound, instant};
+use crate::tui::widgets::event_glyphs::{format_over_bound, instant, span};
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{big_text, styled_row};
@@ -401,7 +401,8 @@ pub(super) fn request_totals(summary: &RunSummary<'_>) -> (StyleRole, Vec<String
     }
     // Prompt responses are no good news beside a violation.
     let is_unsafe = style == StyleRole::Healthy && summary.assessment.violation().is_some();
-    let dated = totals.iter().map(|text| format!("since {}: {text}", summary.when(summary.since)));
+    let period = span(summary.ago(summary.since));
+    let dated = totals.iter().map(|text| format!("in {period}: {text}"));
     (if is_unsafe { StyleRole::Muted } else { style }, dated.chain(totals.clone()).collect())
 }
 
@@ -425,10 +426,10 @@ fn totals_since(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
         (0, failed) => {
             (StyleRole::Failure, vec![format!("{} {gave_up}, 0 completed", requests(failed))])
         }
-        (done, 0) if counts.wrong() > 0 => (
-            StyleRole::Failure,
-            vec![format!("{done} completed, {} of them wrong", counts.wrong())],
-        ),
+        (done, 0) if counts.wrong() > 0 => {
+            let short = format!("{done} done, {} wrong", counts.wrong());
+            (StyleRole::Failure, vec![format!("{short}, slowest {slowest}"), short])
+        }
         (done, 0) => {
             let long = format!("{} completed, slowest {slowest}", requests(done));
             (StyleRole::Healthy, vec![long, format!("{done} completed, slowest {slowest}")])
@@ -437,7 +438,11 @@ fn totals_since(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
             let wordings = vec![
                 format!("{} {gave_up}, {done} completed, slowest {slowest}", requests(failed)),
                 format!("{failed} {gave_up}, {done} done, slowest {slowest}"),
-                format!("{failed} {gave_up}, slowest {slowest}"),
+                if summary.since == Instant::ZERO {
+                    format!("{failed} {gave_up}, slowest {slowest}")
+                } else {
+                    format!("{failed} {gave_up}, {done} done")
+                },
             ];
             (StyleRole::Failure, wordings)
         }

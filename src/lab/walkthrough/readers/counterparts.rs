@@ -2,7 +2,7 @@
 //!
 //! A defence that works leaves little to tell, so its run's own story would be about something else.
 
-use super::{byzantine, clients, gossip, registers};
+use super::{byzantine, clients, gossip, registers, transactions};
 use crate::lab::following::Topic;
 use crate::lab::walkthrough::measure::lasting_leader;
 use crate::lab::walkthrough::trace::{Trace, distinct};
@@ -28,6 +28,7 @@ pub(in crate::lab::walkthrough) fn instead_of(
         F::ReadsOlder { value, .. } => registers::kept_write(trace, value),
         F::ForgeryReaches { .. } => gossip::rejection(trace, other),
         F::CommitsWithoutAcks | F::Terminates { .. } => doubt(trace, other.topic),
+        F::KeepLocks { .. } => transactions::release(trace, other.topic),
         F::AnswersPing => clients::health_check(
             trace,
             *trace.fault.targets.first()?,

@@ -132,8 +132,13 @@ pub(super) fn lost_write(trace: &Trace<'_>) -> Events {
             && copy.timestamp > put.facts().timestamp
             && holders(trace.all(), value).is_empty())
         .then_some(())?;
+        let mut stamped = trace.event(put.record, Fact::StampsEarlier { value, older })?;
+        let rival = trace.all().up_to(put.record).sent().find(|message| {
+            message.detail.kind == put.detail.kind && message.facts().value() == Some(older)
+        });
+        stamped.shown.extend(rival.map(Message::sent));
         Some(vec![
-            trace.event(put.record, Fact::StampsEarlier { value, older })?,
+            stamped,
             trace.event(ack.record, Fact::Discards { value })?,
             trace.event(response.record, Fact::ReadsOlder { value, older })?,
         ])

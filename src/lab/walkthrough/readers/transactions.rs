@@ -1,6 +1,7 @@
 //! Atomic commit: one transaction that a fault interrupts.
 
 use super::{CANDIDATES_MAX, Events};
+use crate::lab::following::Topic;
 use crate::lab::walkthrough::trace::{Records, Trace, distinct};
 use crate::lab::walkthrough::{Fact, KeyEvent};
 use crate::protocols::message_facts::Tally;
@@ -135,4 +136,16 @@ pub(super) fn split_outcome(trace: &Trace<'_>) -> Events {
         events.order_by_key(|it| it.record);
         Some(events)
     })
+}
+
+/// All participants end the transaction of `topic`.
+pub(super) fn release(trace: &Trace<'_>, topic: Topic) -> Option<KeyEvent> {
+    let mut ended: Vec<(&Record, bool)> = outcomes(trace.since_fault()).collect();
+    ended.retain(|(record, _)| trace.is_at_peer(record) && trace.topic(record) == topic);
+    let nodes = distinct(ended.iter().filter_map(|(record, _)| record.who));
+    if nodes.len() + 1 < trace.cluster.desired {
+        return None;
+    }
+    let (last, commits) = *ended.last()?;
+    trace.event(last, Fact::Unlock { nodes, commits })
 }

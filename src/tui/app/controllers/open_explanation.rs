@@ -30,7 +30,7 @@ pub(crate) fn open(state: &mut State) {
     // The panel covers the cluster, so the run must not go on behind it. A lesson keeps control.
     lab.running &= lab.guide.is_some();
     lab.why.is_waiting = lab.is_subject_pending();
-    if lab.why.is_waiting {
+    if lab.jump.is_some() {
         // `refresh` opens the explanation when the run has got there.
         lab.why.questions = Questions::default();
         forget_causes(lab);
@@ -127,14 +127,12 @@ pub(crate) fn close(state: &mut State) {
 /// Keeps the open explanation panel up to date while the run continues. It switches to an error
 /// when the first one occurs, and from an error to a failure when one occurs.
 pub(crate) fn refresh(state: &mut State) {
-    let Some(lab) =
-        state.shown_lab().filter(|lab| lab.inquiry.is_none() && !lab.is_subject_pending())
-    else {
+    let Some(lab) = state.shown_lab().filter(|lab| !lab.is_subject_pending()) else {
         return;
     };
     let is_outdated = match lab.chains.first() {
         _ if lab.why.is_waiting => true,
-        _ if lab.is_explained_here() => false,
+        _ if lab.inquiry.is_some() || lab.is_explained_here() => false,
         None => lab.finding_in_question().is_some(),
         Some(chain) if explain_pending_request::is_of_one(chain) => {
             let mut open = lab.session().panel().truth().history().open();
@@ -187,7 +185,9 @@ fn select_step(state: &mut State, action: Action) -> bool {
         turn_page(lab);
         return true;
     }
-    let Some(selected) = lab.selected_sentence() else { return false };
+    let Some(selected) = lab.selected_sentence() else {
+        return lab.is_cause_withheld() && matches!(action, Action::Move(_) | Action::Details);
+    };
     let sentences = lab.sentences();
     let at = sentences[selected].at;
     let last = sentences.len() - 1;

@@ -112,7 +112,7 @@ pub(super) fn rows(context: &Context<'_>, lab: &Lab, width: usize) -> Vec<(Style
     let mut all: Vec<Paragraph> = sections(lab, chain).into_iter().flat_map(paragraphs).collect();
     if let Some(chain) = chain {
         all.extend(conclusion(lab, chain).into_iter().chain(fixes(context, lab, chain)));
-    } else if let Some(containment) = lab.why.questions.untold_containment() {
+    } else if let Some(containment) = lab.untold_containment() {
         let text = wording::containment(lab.session(), containment);
         all.push(Paragraph {
             gutter: Some("CONTAINED".to_owned()),

@@ -49,7 +49,7 @@ fn draw_details(context: &Context<'_>, lab: &Lab, body: Rect, canvas: &mut Canva
 /// Lists the lines beneath the sentences, which say what has become of an error. They have no evidence.
 fn closing_lines(lab: &Lab, has_failure: bool) -> Vec<(Link, String)> {
     let mut lines = Vec::new();
-    if let Some(containment) = lab.why.questions.untold_containment() {
+    if let Some(containment) = lab.untold_containment() {
         let link = if has_failure { Link::Limit } else { Link::Containment };
         lines.push((link, wording::containment(lab.session(), containment)));
     }
@@ -161,7 +161,13 @@ pub(crate) fn draw(
     Footer::of(context).draw(context, page, canvas.buf, drawn);
     canvas.area = body;
     let (Some(selected), false) = (lab.selected_sentence(), lab.why.cursor.shows_details) else {
-        if lab.why.is_waiting {
+        if lab.is_cause_withheld()
+            && let Some(progress) = progress(lab)
+        {
+            canvas.put(body.x, body.y, &progress, StyleRole::Muted);
+            return;
+        }
+        if lab.jump.is_some() {
             canvas.put(body.x, body.y, "Playing on, to see what it does.", StyleRole::Muted);
             return;
         }
@@ -247,6 +253,8 @@ mod tests {
         let first = screen(&mut state);
         assert!(first[0].contains(&question), "{first:#?}");
         assert!(first.concat().contains(&format!("{leader} does not know that")), "{first:#?}");
+        app::update(&mut state, Action::NextPane);
+        let first = screen(&mut state);
         // The pointer follows the selection through the diagram, and times are a key away.
         let pointer =
             |rows: &[String]| rows.iter().position(|row| row.trim_start().starts_with("──►"));

@@ -11,10 +11,12 @@ use super::side_by_side::{self, Lane, put_fitting};
 use super::summary::RunSummary;
 use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_notice, lane_chart};
 use crate::lab::assessment::{Assessment, State};
+use crate::lab::text::fault_descriptions::names;
 use crate::lab::walkthrough::{Moment, Outcome, Verdict, wording};
 use crate::tui::views::view_inputs::{Hit, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::key_row::KeySpot;
+use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
 /// On a lower screen, the pictures need the rows of the lanes.
@@ -33,17 +35,29 @@ pub(crate) struct Contrast {
 pub(crate) struct Side {
     moment: Moment,
     illustration: Illustration,
-    is_tolerated: bool,
+    /// The word for its verdict, if the usual one for its state would hide what it has achieved.
+    achievement: Option<&'static str>,
+    /// Whether the fault has hit other nodes than in the first run, or at another time.
+    pub has_moved_fault: bool,
+}
+
+fn achievement(run: &Assessment<'_>) -> Option<&'static str> {
+    let fault = run.active_fault()?;
+    let verdict = Verdict::of(run, None)?;
+    match verdict.outcome {
+        Outcome::Unsafe(_) => None,
+        Outcome::Tolerated | Outcome::Delayed if verdict.caveat.is_none() => Some("TOLERATED"),
+        Outcome::Unblocked => Some("UNLOCKED"),
+        _ if fault.is_gray() && fault.noticed_by_monitor().is_some() => Some("DETECTED"),
+        _ if run.state == State::Recovered => Some("SERVING"),
+        _ => None,
+    }
 }
 
 impl Side {
     pub fn of(run: &Assessment<'_>, moment: Moment) -> Side {
-        let is_tolerated = run.active_fault().is_some()
-            && Verdict::of(run, None).is_some_and(|verdict| {
-                matches!(verdict.outcome, Outcome::Tolerated | Outcome::Delayed)
-                    && verdict.caveat.is_none()
-            });
-        Side { illustration: Illustration::of_moment(run.session, &moment), moment, is_tolerated }
+        let illustration = Illustration::of_moment(run.session, &moment);
+        Side { moment, illustration, achievement: achievement(run), has_moved_fault: false }
     }
 
     fn caption(&self, summary: &RunSummary<'_>) -> String {
@@ -59,18 +73,15 @@ impl Side {
 
     /// Returns the word for the present state, unless that is a violation from before the fault.
     fn state(&self, summary: &RunSummary<'_>) -> Option<(String, StyleRole)> {
-        let run = &summary.assessment;
-        let word = match run.state {
-            State::Unsafe(finding) if finding.at < summary.since => return None,
-            // The usual word may be about one late request, or about the newest update.
-            _ if self.is_tolerated => "TOLERATED",
-            State::Recovered if run.active_fault().is_some() => "SERVING",
-            _ => {
-                let headline = Headline::read(summary);
-                return Some((headline.word, headline.ink));
-            }
-        };
-        Some((word.to_owned(), StyleRole::Leader))
+        if matches!(summary.assessment.state, State::Unsafe(finding) if finding.at < summary.since)
+        {
+            return None;
+        }
+        if let Some(word) = self.achievement {
+            return Some((word.to_owned(), StyleRole::Leader));
+        }
+        let headline = Headline::read(summary);
+        Some((headline.word, headline.ink))
     }
 
     fn draw(
@@ -84,7 +95,18 @@ impl Side {
         let mut rows = RowAllocator { remaining: area };
         let mut canvas = Canvas { buf, theme: options.theme, area };
         put_fitting(&mut canvas, (area.x, rows.top(1).y), [name], StyleRole::Title);
-        canvas.paragraph(rows.top(CAPTION_ROWS), StyleRole::Text, &self.caption(summary));
+        let mut room = rows.top(CAPTION_ROWS);
+        let caption = self.caption(summary);
+        if let Some(fault) = summary.assessment.faults.last()
+            && self.has_moved_fault
+            && wrapped(&caption, area.width.into()).len() < usize::from(CAPTION_ROWS)
+        {
+            let hit = format!("Here, {} hits {}", fault.fault.id, names(&fault.targets, 3));
+            let forms = [format!("{hit} at {}.", summary.when(fault.onset)), format!("{hit}.")];
+            put_fitting(&mut canvas, (room.x, room.y), forms, StyleRole::Active);
+            room = Rect { y: room.y + 1, height: room.height - 1, ..room };
+        }
+        canvas.paragraph(room, StyleRole::Text, &caption);
         let (style, totals) = side_by_side::request_totals(summary);
         put_fitting(&mut canvas, (area.x, rows.bottom(1).y), totals, style);
         let y = rows.bottom(1).y;

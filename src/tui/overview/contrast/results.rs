@@ -4,6 +4,11 @@ use crate::lab::assessment::Assessment;
 use crate::lab::session::request_log::Counts;
 use crate::lab::tour::Comparison;
 use crate::lab::walkthrough::{Reading, Verdict, wording};
+use crate::oracles::client_harm::Harm;
+use crate::oracles::finding::format_count;
+
+/// The least number of further requests that have to suffer for that to be called a price.
+const PRICE_MIN: u64 = 10;
 
 /// What a defence leaves to be desired for the clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,11 +21,12 @@ enum Drawback {
 
 impl Drawback {
     fn of(with: Counts, without: Counts) -> Option<Drawback> {
-        if is_clearly_more(with.failed(), without.failed()) {
+        let suffering = |counts: Counts| u64::from(counts.slow + counts.failed());
+        if Harm::Failed.is_worse(without.failed().into(), with.failed().into(), PRICE_MIN) {
             Some(Drawback::MoreFail)
         } else if with.failed() > 0 {
             Some(Drawback::StillFail)
-        } else if is_clearly_more(with.slow, without.slow + without.failed()) {
+        } else if Harm::Slow.is_worse(suffering(without), suffering(with), PRICE_MIN) {
             Some(Drawback::MoreAreSlow)
         } else if with.slow > 0 {
             Some(Drawback::StillSlow)
@@ -28,10 +34,6 @@ impl Drawback {
             None
         }
     }
-}
-
-fn is_clearly_more(one: u32, other: u32) -> bool {
-    one > other + other / 4 + 2
 }
 
 /// Words the results of this run and the other: by what a defence is meant to change, or else as verdicts.
@@ -55,7 +57,12 @@ fn of_defence(runs: &[Assessment<'_>; 2], defence: &Comparison) -> Option<[Strin
     let mut lines = readings.map(wording::reading);
     if readings[0].is_like(readings[1]) {
         lines[1].push_str(": no difference in this run");
-    } else if !defence.removes {
+    } else if defence.removes {
+        let wrong = runs[1].current.requests.counts.wrong();
+        if wrong > 0 {
+            lines[1] = format!("{}, with {}", lines[1], format_count(wrong, "wrong read"));
+        }
+    } else {
         let drawback =
             Drawback::of(runs[1].current.requests.counts, runs[0].current.requests.counts);
         lines[1].push_str(caveat(readings[1], drawback));

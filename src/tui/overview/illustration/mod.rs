@@ -68,6 +68,7 @@ fn messages(session: &Session, step: &KeyEvent) -> Option<Diagram> {
                     | Fact::PassesForgery { .. }
                     | Fact::SeesOtherVote { .. }
                     | Fact::Replicates { .. }
+                    | Fact::StampsEarlier { .. }
             );
             pointers.extend(excerpt.add_event(step.record, !is_one_message));
             for sent in &step.shown {
@@ -116,6 +117,7 @@ const fn is_about_count(fact: &Fact) -> bool {
             | F::Certifies { .. }
             | F::Terminates { .. }
             | F::DecidesAnyway { .. }
+            | F::CatchesUp
     )
 }
 
@@ -154,7 +156,7 @@ const fn is_about_state(fact: &Fact) -> bool {
             | F::DecidesWithout { .. }
             | F::FindsVote
             | F::GetsNoAck { .. }
-            | F::CatchesUp
+            | F::Proves { .. }
             | F::DelaysHeartbeat { .. }
     )
 }

@@ -88,7 +88,7 @@ pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
     ]
 }
 
-/// Leaves out what was over, or was violated for good, before the time from which the summary counts.
+/// Leaves out what was over, or was violated permanently, before the time from which the summary counts.
 fn counted<T>(
     summary: &RunSummary<'_>,
     mut lanes: Vec<Lane<T>>,
@@ -98,6 +98,9 @@ fn counted<T>(
         let is_violation = finding(&lane.what).is_some_and(Finding::is_safety);
         lane.bars
             .retain(|bar| bar.start >= summary.since || bar.end > summary.since && !is_violation);
+        for bar in &mut lane.bars {
+            bar.start = bar.start.max(summary.since);
+        }
     }
     lanes.retain(|lane| !lane.bars.is_empty());
     lanes

@@ -74,6 +74,8 @@ pub struct RunSummary<'a> {
     pub(crate) tour_step: Option<TourStep>,
     /// The failure classes that the user has tried before restarting.
     pub(crate) tried_classes: &'a [&'static str],
+    /// The request that its client's line shows in the picture of an earlier step.
+    pub(crate) request: Option<(Address, u32)>,
     /// The topic to which the arrows are limited.
     pub(crate) topic: Option<Topic>,
     /// Whether that run is playing, so that the headline leaves out numbers that keep changing.
@@ -143,6 +145,7 @@ impl<'a> RunSummary<'a> {
             since: Instant::ZERO,
             tour_step: None,
             tried_classes: &[],
+            request: None,
             topic: None,
             is_playing: false,
             others: unhealed.count().saturating_sub(1),

@@ -231,3 +231,19 @@ fn a_defence_is_offered_only_where_it_can_make_a_difference() {
         );
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn both_commit_protocols_are_shown_with_one_transaction() {
+    let mut tally = Tally::default();
+    for seed in share(1..=24) {
+        let mut run = Run::open("two-phase-commit-steady", seed, &mut tally);
+        let fault = Tour::find("two-phase-commit").expect("a tour").beyond.fault.clone();
+        run.lab().apply(RunCommand::Inject { fault, heal_after: None });
+        run.lab().refresh();
+        run.see_story();
+        run.compare();
+        let [own, other] = run.columns(SMALL).map(|column| instances(&column));
+        assert!(own.len() == 1 && own == other, "seed {seed}\n{}", run.text(SMALL));
+    }
+}

@@ -58,7 +58,10 @@ fn the_steps_offer_the_fix_and_lead_back_to_their_moments() {
 fn a_tolerated_fault_has_what_contained_it() {
     let cases = [
         ("steady", 3, "1", "needs 3 nodes, with 4 unaffected"),
-        ("paxos-steady", 1, "1", "the value is chosen"),
+        ("paxos-steady", 1, "1", "replication"),
+        ("steady", 1, "3c", "needs 3 nodes, with 4 unaffected"),
+        ("steady", 1, "4l", "needs 3 nodes, with 4 unaffected"),
+        ("generals-steady", 2, "1", "deadline"),
         ("hotstuff-steady", 1, "6c", "3 matching votes"),
         ("gossip-steady", 5, "77", "many paths"),
         ("primary-backup-steady", 2, "n", "fencing token"),
@@ -107,10 +110,7 @@ fn the_steps_outlast_their_records() {
     }
     run.press("w");
     let page = one_line(&run.text(SMALL));
-    assert!(
-        seen.steps.iter().all(|step| page.contains(step)) && page.contains("PrePrepare"),
-        "{page}"
-    );
+    assert!(seen.steps.iter().all(|step| page.contains(step)) && page.contains("v0: "), "{page}");
 }
 
 #[test]
