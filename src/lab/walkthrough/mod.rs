@@ -169,9 +169,9 @@ fn read_experiment(
         return Some((&tour.beyond, events));
     }
     // Another class has a story of its own. And how the protocol copes at first would mislead if a
-    // violation follows.
+    // violation or a deadlock follows.
     let is_same_class = faults::class(spec).name == faults::class(&tour.within.fault).name;
-    if !is_same_class || trace.violations().next().is_some() {
+    if !is_same_class || trace.violations().next().is_some() || readers::deadlock(trace).is_some() {
         return None;
     }
     Some((&tour.within, tour.within.pattern.read(trace)?))

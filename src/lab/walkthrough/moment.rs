@@ -64,7 +64,7 @@ impl Moment {
             }
             // A lost message decides nothing by itself.
             (Fact::Hit { .. } | Fact::DropsRequest { .. }, _) => {
-                event = story.events.last()?.clone()
+                event = story.events.last()?.clone();
             }
             // The other members have yet to hear of it.
             (Fact::Evicts { .. }, _) => {

@@ -13,7 +13,7 @@ use crate::oracles::{self, Finding, Kind, Subject};
 use crate::sim::{Address, EventId, Instant, Span};
 
 /// A cluster that has served no write for this long, while requests fail, has stopped.
-const STOPPED_AFTER: Span = Span::millis(1_500);
+pub(super) const STOPPED_AFTER: Span = Span::millis(1_500);
 /// A larger share of slow requests is more than a delay.
 const SLOW_PERCENT_MAX: u32 = 25;
 
@@ -175,7 +175,7 @@ fn service<'a>(run: &Assessment<'_>) -> Outcome<'a> {
             None => Outcome::Unblocked,
         };
     }
-    let has_failed = requests.counts.failed() > 0;
+    let has_failed = requests.counts.failed() + requests.counts.wrong_reads > 0;
     let is_degraded =
         is_failing(run) && (has_failed || run.state == State::NoLeader || is_sluggish(run));
     if is_degraded || matches!(run.state, State::Unavailable(_)) {

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::Events;
+use super::failover::timeout_fact;
 use crate::lab::assessment::Sign;
 use crate::lab::following::Topic;
 use crate::lab::walkthrough::trace::{Message, Records, Trace, distinct};
+use crate::lab::walkthrough::verdict::STOPPED_AFTER;
 use crate::lab::walkthrough::{Fact, KeyEvent};
 use crate::protocols::message_facts::Tally;
 use crate::sim::Span;
@@ -281,6 +283,33 @@ pub(super) fn fork(trace: &Trace<'_>) -> Events {
         let mut events = vec![instance.tell(&lie)?, instance.quorum(one)?, instance.quorum(other)?];
         events.extend(instance.proof(other));
         Some(events)
+    })
+}
+
+/// Byzantine nodes split the votes in every round, so an instance is never decided.
+pub(in crate::lab::walkthrough) fn deadlock(trace: &Trace<'_>) -> Events {
+    let latest = trace.all().notes().rfind(|(record, note)| {
+        matches!(note, P::Decided { .. }) && record.who.is_some_and(|node| trace.is_correct(node))
+    });
+    let silent_since = latest.map_or(trace.fault.onset, |(record, _)| record.at);
+    if trace.session.clock().since(silent_since) <= STOPPED_AFTER {
+        return None;
+    }
+    instances(trace).iter().find_map(|instance| {
+        let lie = instance.lies().into_iter().next()?;
+        if instance.decisions(lie.last.record).next().is_some() {
+            return None;
+        }
+        let mut later = instance.records().after(lie.last.record).decisions();
+        let (timeout, decision) = later.find(|(record, kind)| {
+            matches!(kind, D::TimesOut(..)) && record.who.is_some_and(|node| trace.is_correct(node))
+        })?;
+        let (gave_up, waited) = trace.given_up(timeout)?;
+        Some(vec![
+            instance.tell(&lie)?,
+            trace.event(timeout, timeout_fact(decision))?,
+            trace.event(gave_up, waited)?.about(instance.topic),
+        ])
     })
 }
 

@@ -4,7 +4,7 @@
 //! story keeps of that reaction only what it has room for, beside the events that set its class apart.
 
 use super::failover::{self, Failover};
-use super::{EVENTS_MAX, Events, clients, detectors, hits, quorum, recovery};
+use super::{EVENTS_MAX, Events, byzantine, clients, detectors, hits, quorum, recovery};
 use crate::faults::{Effect, FaultSpec};
 use crate::lab::assessment::{FaultEffect, Leadership, corrupts_state};
 use crate::lab::text::fault_descriptions::failure_domain;
@@ -45,7 +45,8 @@ fn story(trace: &Trace<'_>) -> Events {
         E::DelayedMessages => timing(trace).or_else(|| reaction(trace)),
         E::PendingWrites => failover::failover(trace).or_else(|| clients::pending_write(trace)),
         E::ExtraLoad => clients::overload(trace),
-        E::ConflictingMessages | E::FalseMessages | E::CorruptData => provoked_failover(trace)
+        E::ConflictingMessages | E::FalseMessages | E::CorruptData => byzantine::deadlock(trace)
+            .or_else(|| provoked_failover(trace))
             .or_else(|| hits::harmless_lie(trace))
             .or_else(|| reaction(trace)),
         _ => reaction(trace),

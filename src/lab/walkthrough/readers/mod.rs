@@ -17,6 +17,7 @@ mod recovery;
 mod registers;
 mod transactions;
 
+pub(super) use byzantine::deadlock;
 pub(super) use classes::of_class;
 pub(super) use counterparts::instead_of;
 pub(super) use recovery::after_repair;
