@@ -55,13 +55,30 @@ fn rule(spec: &GossipSpec) -> String {
     rumours.into_iter().chain(repair).collect::<Vec<_>>().join(" ")
 }
 
+const fn noun(is_forgery: bool) -> &'static str {
+    if is_forgery { "forged update" } else { "update" }
+}
+
+/// Says that an update has `reached` some of the `running` nodes.
+fn caption(key: u64, is_forgery: bool, reached: usize, running: usize, took: Span) -> String {
+    let update = format!("{} of k{key}", noun(is_forgery));
+    let took = format_duration(took);
+    if is_forgery && reached == 0 {
+        format!("No node has accepted the {update}.")
+    } else if reached == running {
+        format!("The {update} reached every running node in {took}.")
+    } else {
+        format!("After {took}, the {update} has reached {reached} of {running} running nodes.")
+    }
+}
+
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Gossip>()?;
     let spec = &states.protocol().spec;
     let running = moment.all().filter(|node| moment.life(*node) == ProcessState::Up);
     let (key, stamp) = update(moment)?;
     let is_forgery = is_forged(moment, stamp);
-    let noun = if is_forgery { "forged update" } else { "update" };
+    let noun = noun(is_forgery);
     // A forger alters each version that it passes on, and it makes no difference which one a node has.
     let least = if is_forgery { FORGED_VERSION_OFFSET.0 } else { stamp };
     let item = |node: u16| {
@@ -103,19 +120,9 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             .map(|node| Some(mark(moment, states.state(node), key, stamp)))
             .collect(),
     };
-    let took = format_duration(took);
     let caption = match key {
+        Some(key) => caption(key, is_forgery, ages.len(), total, took),
         None => "No update is spreading.".to_owned(),
-        Some(key) if is_forgery && ages.is_empty() => {
-            format!("No node has accepted the forged update of k{key}.")
-        }
-        Some(key) if is_complete => {
-            format!("The {noun} of k{key} reached every running node in {took}.")
-        }
-        Some(key) => format!(
-            "After {took}, the {noun} of k{key} has reached {} of {total} running nodes.",
-            ages.len()
-        ),
     };
     let facts = |node: u16| {
         let (state, shown) = (states.state(node), key.unwrap_or(CARD_KEY));

@@ -1,9 +1,9 @@
 //! Gossip: how far one update gets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{CANDIDATES_MAX, Events};
-use crate::lab::walkthrough::trace::{Records, Trace, distinct};
+use crate::lab::walkthrough::trace::{Records, Trace};
 use crate::lab::walkthrough::{Fact, KeyEvent};
 use crate::sim::{EventKind, ProtocolEvent as P, Record, StoredVersion};
 
@@ -51,13 +51,24 @@ pub(super) fn forgery(trace: &Trace<'_>) -> Events {
             .iter()
             .filter_map(|it| trace.trigger(it))
             .find(|it| trace.is_correct(it.from))?;
-        let nodes = distinct(copies.iter().filter_map(|it| it.who)).len();
+        // The liar forges each newer write of the key too, and the picture marks all those alike.
+        let mut reached = BTreeSet::new();
+        let mut last = first;
+        for (record, held) in stores(trace.since_fault()) {
+            if held.key == forged.key
+                && held.version >= forged.version
+                && reached.insert(record.who)
+            {
+                last = record;
+            }
+        }
+        let spread = Fact::ForgeryReaches { nodes: reached.len() };
         Some(vec![
             trace
                 .sending(lie, Fact::Forges { key: forged.key, to: lie.to })?
                 .about(trace.topic(first)),
             trace.sending(relay, Fact::PassesForgery { to: relay.to })?.about(trace.topic(first)),
-            trace.event(copies.last()?, Fact::ForgeryReaches { nodes })?,
+            trace.event(last, spread)?.about(trace.topic(first)),
         ])
     })
 }
