@@ -56,6 +56,7 @@ fn effects(run: &Assessment<'_>, failure: &Failure<'_>) -> Vec<Effect> {
         FailureKind::Violation(it) if it.is_safety() => Effect::Unsafe(it.property),
         FailureKind::Violation(it) => Effect::Violation(it.property),
         FailureKind::Stall(it) => Effect::Violation(it.property),
+        FailureKind::ForgedReads => Effect::Requests(Fate::Corrupt),
         FailureKind::Failed => Effect::Requests(Fate::Failed),
         FailureKind::Degraded(FailureClass::Value) => Effect::Requests(Fate::Partial),
         FailureKind::Slow | FailureKind::Degraded(_) => Effect::Requests(Fate::Slow),

@@ -33,6 +33,8 @@ pub(crate) enum ErrorKind<'a> {
     LostState(Vec<Address>),
     /// The immediate effect of the fault on these nodes, such as lost messages.
     Direct(FaultEffect, Vec<Address>),
+    /// These nodes would alter messages, but cannot sign them.
+    AttemptedForgery(Vec<Address>),
     /// The period's fault has had no effect, but an earlier one has.
     FromEarlierFault,
     /// No injected fault has had an effect, and requests were late or lost.
@@ -194,6 +196,12 @@ fn present_outage(run: &Assessment<'_>) -> Option<Outage> {
 
 pub(super) fn direct<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Error<'a> {
     let is_healed = fault.stage == FaultStatus::Healed;
+    if fault.is_thwarted {
+        return Error {
+            kind: ErrorKind::AttemptedForgery(fault.targets.clone()),
+            is_over: is_healed,
+        };
+    }
     if fault.effect != FaultEffect::NodesDown {
         return Error {
             kind: ErrorKind::Direct(fault.effect, fault.origins(run.session)),

@@ -27,6 +27,8 @@ pub(crate) struct Failure<'a> {
 pub(crate) enum FailureKind<'a> {
     /// A guarantee to clients was violated. This is the newest finding of its property.
     Violation(&'a Finding),
+    /// A Byzantine node has served values that no client wrote. No guarantee covers its own responses.
+    ForgedReads,
     /// Requests timed out, or were rejected or aborted.
     Failed,
     /// A liveness property was violated, such as progress or the detection of a crash.
@@ -46,6 +48,7 @@ impl<'a> Failure<'a> {
             FailureKind::Violation(finding) => {
                 display_names::for_property(finding.property).class.unwrap_or(FailureClass::Value)
             }
+            FailureKind::ForgedReads => FailureClass::Value,
             FailureKind::Failed => FailureClass::Omission,
             FailureKind::Stall(_) => return None,
             FailureKind::Slow => FailureClass::Timing,
@@ -70,10 +73,11 @@ impl<'a> Failure<'a> {
     pub(super) fn order(&self) -> impl Ord + use<> {
         let kind = match self.kind {
             FailureKind::Violation(_) => 0,
-            FailureKind::Failed => 1,
-            FailureKind::Stall(_) => 2,
-            FailureKind::Slow => 3,
-            FailureKind::Degraded(_) | FailureKind::MissedSlo(_) => 4,
+            FailureKind::ForgedReads => 1,
+            FailureKind::Failed => 2,
+            FailureKind::Stall(_) => 3,
+            FailureKind::Slow => 4,
+            FailureKind::Degraded(_) | FailureKind::MissedSlo(_) => 5,
         };
         (self.is_over, kind, self.finding().map(|it| (properties::rank(it), Reverse(it.at))))
     }
@@ -90,6 +94,10 @@ pub(super) fn list<'a>(
         Some(levels) => !levels.is_degraded() && !fails_now(run, levels, requests),
         None => !requests.is_failing && requests.overdue == 0,
     };
+    if requests.counts.wrong_reads > 0 && !is_misreading_reported(run) {
+        let is_over = run.active_fault().is_none();
+        failures.push(Failure { kind: FailureKind::ForgedReads, is_over });
+    }
     if requests.counts.failed() > 0 {
         failures.push(Failure { kind: FailureKind::Failed, is_over });
     }
@@ -115,6 +123,13 @@ pub(super) fn list<'a>(
         is_new
     });
     failures
+}
+
+/// Returns whether an oracle has found a violation to which wrong reads belong.
+fn is_misreading_reported(run: &Assessment<'_>) -> bool {
+    run.all_findings().any(|finding| {
+        properties::is_bad_read(finding) || properties::is(finding, &[&integrity::KIND])
+    })
 }
 
 /// Lists the failures that oracles found.

@@ -293,6 +293,9 @@ impl<'a> Assessment<'a> {
             let bar = Bar { start: self.onset(&stall.finding), end: stall.last };
             add(FailureKind::Stall(Cow::Borrowed(&stall.finding)), vec![bar]);
         }
+        if self.counts_since(Instant::ZERO).wrong_reads > 0 {
+            add(FailureKind::ForgedReads, wrong);
+        }
         add(FailureKind::Failed, failed);
         add(FailureKind::Slow, self.bursts(Suffering::Slow));
         add(FailureKind::Slow, Vec::from_iter(self.overdue_period()));

@@ -267,4 +267,9 @@ impl Session {
     pub fn activation_of(&self, fault: FaultId) -> Option<EventId> {
         self.current.frontier.activations.get(&fault).copied()
     }
+
+    /// Returns whether a record has named the fault as its cause. Some faults act without that.
+    pub(crate) fn is_cited(&self, fault: FaultId) -> bool {
+        self.current_snapshot().cited_faults.contains(&fault)
+    }
 }

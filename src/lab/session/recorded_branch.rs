@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use imbl::{OrdMap, Vector};
+use imbl::{OrdMap, OrdSet, Vector};
 
 use super::backlogs::Backlogs;
 use super::by_record::ByRecord;
@@ -53,6 +53,8 @@ pub(crate) struct Snapshot {
     pub driver: Driver,
     pub oracles: OracleSet,
     pub activations: OrdMap<FaultId, EventId>,
+    /// The faults that some record names as a cause.
+    pub cited_faults: OrdSet<FaultId>,
     pub primitive_faults: OrdMap<EventId, FaultId>,
     /// What faults have influenced in steps that wrote no record.
     influenced: Vec<(EventId, EventId)>,
@@ -158,14 +160,17 @@ impl Snapshot {
             EventKind::Injected(_) | EventKind::Healed(_) => {}
             _ if self.primitive_faults.is_empty() => {}
             _ => {
-                let uncited = self.influenced.extract_if(.., |it| it.0 <= record.id);
-                for (effect, cause) in
-                    record.because.iter().map(|it| (record.id, it.id())).chain(uncited)
-                {
-                    if let Some(fault) = self.primitive_faults.get(&cause)
-                        && !self.activations.contains_key(fault)
+                for cause in &record.because {
+                    if let Some(fault) = self.primitive_faults.get(&cause.id())
+                        && !self.cited_faults.contains(fault)
                     {
-                        self.activations.insert(*fault, effect);
+                        self.cited_faults.insert(*fault);
+                        self.activations.entry(*fault).or_insert(record.id);
+                    }
+                }
+                for (effect, cause) in self.influenced.extract_if(.., |(id, _)| *id <= record.id) {
+                    if let Some(fault) = self.primitive_faults.get(&cause) {
+                        self.activations.entry(*fault).or_insert(effect);
                     }
                 }
             }
@@ -190,6 +195,7 @@ impl Timeline {
             driver,
             oracles,
             activations: OrdMap::new(),
+            cited_faults: OrdSet::new(),
             primitive_faults: OrdMap::new(),
             influenced: Vec::new(),
             milestone_dedup: MilestoneDedup::default(),

@@ -21,6 +21,8 @@ pub(crate) enum Containment {
         needed: usize,
     },
     MajorityOfOrders,
+    /// A liar has been unable to forge what it passes on.
+    Signatures,
     /// A receiver has rejected a message, by this mechanism of the catalogue.
     Check(&'static str),
     StoredValue,
@@ -63,7 +65,7 @@ impl Containment {
         }
         let shown = steps.iter().rev().find_map(|step| shown_by(run, step));
         let requests = &run.current.requests;
-        let is_harmed = requests.counts.failed() > 0
+        let is_harmed = requests.counts.failed() + requests.counts.wrong_reads > 0
             || run.current.failures.iter().any(|failure| failure.finding().is_some())
             || requests.overdue > 0 && requests.last_served < Some(fault.onset + run.session.hop());
         if shown.is_some() || is_harmed {
@@ -118,6 +120,9 @@ fn reserve(run: &Assessment<'_>, tour: &Tour, fault: &AssessedFault) -> Option<C
     let retry = has_retried.then_some(Containment::Retry);
     if fault.has_hit_leader && run.cluster.leadership == Leadership::Stable {
         return Some(Containment::Failover);
+    }
+    if fault.is_thwarted {
+        return Some(Containment::Signatures);
     }
     let outvotes_lies =
         tour.assumes.iter().any(|bound| bound.that == Assumption::FewLies && !bound.is_broken(run));

@@ -58,6 +58,9 @@ pub(crate) fn error(run: &Assessment<'_>, error: &Error<'_>) -> Description {
             let (name, detail) = direct(run, *effect, nodes);
             Description::new(name, [detail])
         }
+        ErrorKind::AttemptedForgery(nodes) => {
+            Description::new("attempted forgery", [format!("by {}", names(nodes, 2))])
+        }
         ErrorKind::FromEarlierFault => Description::new("from an earlier fault", []),
         ErrorKind::Background => {
             Description::new("delays or lost messages", ["no fault involved".to_owned()])
@@ -185,6 +188,7 @@ pub(crate) fn failure(
                 None => vec![format!("{full} at {}", when(run, finding.at)), full, short],
             }
         }
+        FailureKind::ForgedReads => Vec::from_iter(bad_reads(counts)),
         FailureKind::Failed => {
             let (failed, fate) = (counts.failed(), fate(counts));
             let slow =

@@ -29,6 +29,7 @@ pub(crate) fn containment(session: &Session, containment: Containment) -> String
         C::Fencing => "by the fencing token: a write with an old one is rejected",
         C::Overlap => "by quorum overlap: the read meets a replica that has the write",
         C::MajorityOfOrders => "by relaying: the lieutenants compare what each was told",
+        C::Signatures => "by signatures: a node cannot alter what another has signed",
         C::StoredValue => "by stable storage: the new ballot adopts the value on disk",
         C::ChosenValue => "by replication: the value is chosen, and other nodes know it",
         C::LoggedVote => "by the log on disk: the vote outlasts the crash",

@@ -178,7 +178,7 @@ fn nodes(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
             ErrorKind::Outage(Outage::Required(nodes) | Outage::Nodes(nodes)) => {
                 nodes.iter().all(is_crashed)
             }
-            ErrorKind::Direct(..) => {
+            ErrorKind::Direct(..) | ErrorKind::AttemptedForgery(_) => {
                 seen.newest_fault().is_some_and(|it| it.has_acted && it.healed.is_none())
             }
             ErrorKind::Background | ErrorKind::Contention => {

@@ -54,7 +54,7 @@ impl Row {
 /// together they have at most `room`.
 pub(crate) fn read(summary: &RunSummary<'_>, room: usize) -> [Vec<Row>; 3] {
     let run = &summary.assessment;
-    let failures = counted(summary, run.failure_lanes(), |failure| failure.finding());
+    let failures = counted(summary, run.failure_lanes(), Failure::finding);
     let failures: Vec<Row> = failures.into_iter().map(|lane| failure(summary, lane)).collect();
     let mut errors = errors(summary);
     // A fault has many side effects, which would leave no height for the latency.
@@ -233,9 +233,14 @@ fn fault(summary: &RunSummary<'_>, fault: &AssessedFault) -> Row {
 fn errors(summary: &RunSummary<'_>) -> Vec<Row> {
     let run = &summary.assessment;
     let mut rows: Vec<Row> = Vec::new();
-    for Lane { what, bars } in
-        counted(summary, run.error_lanes(), |error: &Error<'_>| error.finding())
-    {
+    let mut lanes = run.error_lanes();
+    if summary.since > Instant::ZERO {
+        // These last until the first fault acts, which is a moment after its injection.
+        lanes.retain(|lane| {
+            !matches!(lane.what.kind, ErrorKind::Background | ErrorKind::Contention)
+        });
+    }
+    for Lane { what, bars } in counted(summary, lanes, |error: &Error<'_>| error.finding()) {
         let name = text::error(run, &what).name;
         if let Some(row) = rows.iter_mut().find(|row| row.name == name) {
             row.bars.extend(bars);
@@ -269,6 +274,7 @@ fn failure(summary: &RunSummary<'_>, Lane { what, bars }: Lane<Failure<'_>>) -> 
             "read",
         ),
         FailureKind::Violation(it) => (display_names::error_name(it.property), 0, ""),
+        FailureKind::ForgedReads => ("wrong read", counts.wrong_reads, "read"),
         FailureKind::Stall(it) => (display_names::error_name(it.property), 0, ""),
         FailureKind::Failed => (text::fate(counts), counts.failed(), "request"),
         FailureKind::Slow => ("slow", counts.slow, "request"),
@@ -278,7 +284,7 @@ fn failure(summary: &RunSummary<'_>, Lane { what, bars }: Lane<Failure<'_>>) -> 
     };
     let (notes, counted) = match count {
         0 => (Vec::new(), name.to_owned()),
-        _ if what.violation().is_some() => {
+        _ if matches!(what.kind, FailureKind::Violation(_) | FailureKind::ForgedReads) => {
             (vec![format_count(count, noun), count.to_string()], format_count(count, name))
         }
         _ => (vec![format_count(count, noun), count.to_string()], format!("{count} {name}")),
