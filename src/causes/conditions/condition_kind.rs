@@ -71,7 +71,9 @@ pub(crate) enum ConditionKind {
     },
     /// The node has crashed, and the protocol reacts only after a lease or failure-detection
     /// timeout expires.
-    AwaitingDetection,
+    AwaitingDetection {
+        is_lease: bool,
+    },
     /// The node crashes as a later effect of a fault, such as a memory leak.
     LateCrash,
     /// The node is impaired, but its heartbeats still arrive, so it is neither suspected nor
@@ -392,6 +394,7 @@ impl ConditionKind {
     /// Returns the condition's ID in JSON output (which must stay stable), the failures that it can
     /// explain, and its importance.
     #[rustfmt::skip]
+    #[expect(clippy::too_many_lines, reason = "one row for each kind")]
     pub const fn id_and_relevance(&self) -> (&'static str, Relevance) {
         use ExplainedFailures::{Both, Liveness, Safety};
         use Importance::{Deciding, Key, Supporting};
@@ -414,7 +417,7 @@ impl ConditionKind {
             Self::HeartbeatsArrive { .. } => ("still heard", (Liveness, Deciding)),
             Self::UnreadMessage => ("unread message", (Both, Deciding)),
             Self::HeartbeatNotDue => ("late heartbeat", (Both, Deciding)),
-            Self::AwaitingDetection => ("detection delay", (Liveness, Deciding)),
+            Self::AwaitingDetection { .. } => ("detection delay", (Liveness, Deciding)),
             Self::LateCrash => ("crash", (Both, Key)),
             Self::Elected { .. } => ("elected", (Both, Supporting)),
             Self::DeposedLeader { .. } => ("deposed leader", (Safety, Deciding)),
@@ -507,7 +510,7 @@ impl ConditionKind {
             }
             Self::RoleImpaired { .. }
             | Self::HeartbeatsArrive { .. }
-            | Self::AwaitingDetection
+            | Self::AwaitingDetection { .. }
             | Self::InRotation(_)
             | Self::AttractsTraffic
             | Self::Timeouts { impairment: Some(_), is_cut: false, .. }

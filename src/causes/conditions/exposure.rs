@@ -130,7 +130,7 @@ impl Exposure<'_> {
         let first = condition.first();
         let later = self.log.conditions.iter().filter(|it| it.first() > first);
         let mut periods = match fact.kind {
-            K::AwaitingDetection => {
+            K::AwaitingDetection { .. } => {
                 let mut elections = later.filter(|it| matches!(it.fact.kind, K::Elected { .. }));
                 vec![(first.at, elections.next().map_or(end, Condition::began))]
             }

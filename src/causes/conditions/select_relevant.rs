@@ -188,6 +188,9 @@ impl Failure<'_> {
                 .events()
                 .last()
                 .is_some_and(|it| it.record.at < condition.began() + LEAD_MAX);
+        // Clients do not ask the nodes' failure detector where to send a request.
+        let is_bystander = *kind == ConditionKind::AwaitingDetection { is_lease: false }
+            && self.focus.subject.is_some();
         let place = (condition.fact.node, condition.fact.peer);
         // Skip a condition that began before the first fault blamed for the failure, or that an
         // unrelated fault caused.
@@ -200,6 +203,7 @@ impl Failure<'_> {
             && !is_one_of_many
             && !is_empty
             && !is_fleeting
+            && !is_bystander
             && condition.extent(self.lead_up) > 0
             && !self.is_told_by_outcomes(condition)
             && !(self.is_itself)(condition)

@@ -439,9 +439,9 @@ impl<'a> BriefWriter<'a> {
         let [rule, breach] = self.broken_rule(finding);
         lines.splice(0..0, rule.clone());
         let is_failure = matches!(finding.grade, Severity::Failure | Severity::Stall);
-        let gap = chain
-            .has_gap(session)
-            .then(|| "the analysis cannot tell how this leads to the failure".to_owned());
+        let has_gap = chain.has_gap(session);
+        let gap =
+            has_gap.then(|| "the analysis cannot tell how this leads to the failure".to_owned());
         let mut last = Vec::from_iter(
             gap.map(|text| Line { exhibit: Exhibit::Lanes, ..line(Stage::Error, text) }),
         );
@@ -462,12 +462,10 @@ impl<'a> BriefWriter<'a> {
 
         self.add_sharing(&ids, size.map(|it| it.0));
         // The sentence of a scripted fault already says which message or node it acts on.
-        let needs_step = |id: &FaultId| {
-            !chain.has_gap(session) && !session.is_scripted(*id) && chain.is_harmful()
-        };
+        let needs_step = |id: &FaultId| !has_gap && !session.is_scripted(*id) && chain.is_harmful();
         let needed: Vec<_> = ids.iter().copied().filter(needs_step).collect();
         // If a rule is off, every other step is one that the protocol allows, and decides nothing.
-        let may_mark = !chain.has_gap(session) && rule.is_none();
+        let may_mark = !has_gap && rule.is_none();
         let mut errors = self.error_lines((room, may_mark), &needed, finding.at);
         if let Some(breach) = breach {
             errors.insert(errors.partition_point(|it| it.at <= breach.at), breach);

@@ -64,7 +64,7 @@ impl Claim<'_> {
             K::DisjointConfigurations { own, other } => it.majorities_can_miss(&own, &other),
             K::RemovedCandidate => it.campaigns_although_removed(),
             K::RoleImpaired { role, impairment } => it.role_is_impaired(role, impairment),
-            K::AwaitingDetection | K::LateCrash => it.crashes(),
+            K::AwaitingDetection { .. } | K::LateCrash => it.crashes(),
             K::HeartbeatsArrive { is_temporary } => it.is_heard_and_kept(is_temporary),
             K::UnreadMessage => it.has_timed_out_meanwhile(),
             K::HeartbeatNotDue => it.has_no_heartbeat_under_way(),

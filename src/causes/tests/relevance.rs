@@ -160,8 +160,9 @@ fn a_forged_read_in_gossip_is_wrong_and_a_stale_one_is_not() {
         let run = Assessment::of(&session);
         assert!(forged > 0 && run.grade() != Grade::Ok);
         assert_eq!(u64::from(run.counts_since(Instant::ZERO).wrong()), forged);
+        assert_eq!(run.failure_lanes().len(), 1);
+        assert!(run.failure().is_some_and(|failure| !failure.is_over));
         if case.0 == unsigned.0 {
-            assert_eq!(run.failure_lanes().len(), 1);
             let last = case.explain(seed).1.brief(&session).lines.pop().expect("it has lines");
             assert_eq!((last.stage, number_after(&last.text, "")), (Stage::Failure, Some(forged)));
         }
@@ -194,6 +195,19 @@ fn a_deadline_that_leaves_no_time_for_a_retry_is_told() {
         r#"protocol: Raft(), nodes: 3, workload: Register(timeout: "1s", deadline: "1s"), until: "4s""#,
         &[r#"at: "1s", fault: CrashStop(node: Leader)"#],
     )));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_failure_detector_is_not_blamed_for_slow_requests() {
+    let case = Case(
+        r#"protocol: PhiAccrual(), nodes: 3, workload: Register(timeout: "400ms"), until: "4s""#,
+        &[r#"at: "1s", fault: CrashStop(node: Nodes(["n1", "n2"]))"#],
+    );
+    let (session, analysis) = case.explain(1);
+    let steps = told(&analysis, &analysis.brief(&session));
+    assert!(!analysis.harmed_requests().is_empty() && !analysis.chain().has_gap(&session));
+    assert!(steps.iter().all(|step| !matches!(step.1.kind, K::AwaitingDetection { .. })));
 }
 
 #[test]

@@ -180,7 +180,9 @@ impl Rule for Leadership {
             {
                 let has_led = self.leaders.remove(&node).is_some();
                 if cluster.protocol.detects_failures && (has_led || cluster.leader.is_none()) {
-                    log.add_event(Fact::at_node(node, ConditionKind::AwaitingDetection), record);
+                    let is_lease = cluster.protocol.lock_service.is_some();
+                    let kind = ConditionKind::AwaitingDetection { is_lease };
+                    log.add_event(Fact::at_node(node, kind), record);
                 }
             }
             (EventKind::Noted(ProtocolEvent::Suspects(node)), _) => {

@@ -168,8 +168,8 @@ fn leader_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Stri
     })
 }
 
-fn detection_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
-    let (all, has_lease) = (&it.all_nodes, narrator.protocol.lock_service.is_some());
+fn detection_sentence(_: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
+    let all = &it.all_nodes;
     Some(match it.fact.kind {
         ConditionKind::LateCrash => {
             format!("{all} {} because of {}", it.verb("crashes", "crash"), it.fact.fault?)
@@ -178,10 +178,10 @@ fn detection_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<S
             let sends = it.verb("sends its", "send their");
             format!("{all} {sends} heartbeats on a timer that now fires too late")
         }
-        ConditionKind::AwaitingDetection if has_lease => {
+        ConditionKind::AwaitingDetection { is_lease: true } => {
             format!("failover must wait for the lease of {all} to expire")
         }
-        ConditionKind::AwaitingDetection => {
+        ConditionKind::AwaitingDetection { is_lease: false } => {
             format!("the failure detector needs time to notice the crash of {all}")
         }
         _ => return None,
