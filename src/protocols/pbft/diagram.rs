@@ -116,7 +116,11 @@ fn caption(moment: &Moment<'_>, seq: u64) -> Option<String> {
     let orders = replicas.clone().filter_map(|(_, state)| accepted(state, seq));
     let has_conflict = differ(orders.filter(|it| it.0 == view));
     let (primary, executed) = (pbft.primary(view), those(&|state| state.executed >= seq));
+    let results = executed.iter().filter_map(|node| accepted(states.state(*node), seq));
     let progress = match &executed[..] {
+        nodes if differ(results.map(|(_, digest)| digest)) => {
+            format!("{} executed different requests.", nodes_that(nodes, ["has", "have"]))
+        }
         [] => format!("No correct replica has executed request {seq}."),
         nodes => format!("{} executed request {seq}.", nodes_that(nodes, ["has", "have"])),
     };

@@ -3,7 +3,7 @@
 use super::Lab;
 use super::comparison_run::ComparisonView;
 use crate::causes::RunVariant;
-use crate::lab::assessment::Assessment;
+use crate::lab::assessment::{AssessedFault, Assessment};
 use crate::lab::following::Topic;
 use crate::lab::subject::Subject;
 use crate::lab::text::fault_descriptions::lasts;
@@ -14,7 +14,7 @@ use crate::lab::walkthrough::{
 use crate::lab::{ComparisonRun, Fault, Seek, Session};
 use crate::oracles::Finding;
 use crate::sim::Instant;
-use crate::tui::overview::contrast::{Contrast, Side, results};
+use crate::tui::overview::contrast::{Contrast, Shift, Side, results};
 use crate::tui::overview::summary::RunSummary;
 
 /// What the open comparison is about.
@@ -47,6 +47,16 @@ fn until_repair(session: &Session, fault: &Fault) -> Session {
     then
 }
 
+fn shift(own: &AssessedFault, theirs: &AssessedFault) -> Option<Shift> {
+    if theirs.fault.at > own.fault.at {
+        Some(Shift::Later)
+    } else if theirs.targets.len() == own.targets.len() && theirs.targets != own.targets {
+        Some(Shift::OtherNodes)
+    } else {
+        None
+    }
+}
+
 impl Lab {
     /// Lists what the run can be compared with. A suggested comparison comes first.
     pub(crate) fn comparisons(&self) -> Vec<RunVariant> {
@@ -57,6 +67,10 @@ impl Lab {
             all.insert(0, variant_of(suggestion));
         }
         all
+    }
+
+    pub(crate) fn has_suggested_comparison(&self) -> bool {
+        self.suggested_comparison(&Assessment::with_scene(&self.session, &self.scene)).is_some()
     }
 
     /// Opens a comparison. Returns `None` if its change no longer applies.
@@ -178,11 +192,11 @@ impl Lab {
             _ => moment.counterpart(other, None),
         };
         let mut sides = [Side::of(&runs[0], moment), Side::of(&runs[1], reply)];
-        sides[1].has_moved_fault = self.compared.shares_fault
-            && runs[1].faults.last().is_some_and(|theirs| {
-                theirs.fault.at != own.fault.at
-                    || theirs.targets.len() == own.targets.len() && theirs.targets != own.targets
-            });
+        if self.compared.shares_fault
+            && let Some(theirs) = runs[1].faults.last()
+        {
+            sides[1].shift = shift(own, theirs);
+        }
         Some(Contrast {
             sides,
             results: if self.compared.shares_fault {

@@ -424,15 +424,24 @@ fn totals_since(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
         }
         (0, 0) => (StyleRole::Muted, vec!["no requests completed yet".to_owned()]),
         (0, failed) => {
-            (StyleRole::Failure, vec![format!("{} {gave_up}, 0 completed", requests(failed))])
+            let long = format!("{} {gave_up}, 0 completed", requests(failed));
+            (StyleRole::Failure, vec![long, format!("{failed} {gave_up}, 0 done")])
         }
-        (done, 0) if counts.wrong() > 0 => {
+        (done, failed) if counts.wrong() > 0 => {
             let short = format!("{done} done, {} wrong", counts.wrong());
-            (StyleRole::Failure, vec![format!("{short}, slowest {slowest}"), short])
+            let long = match failed {
+                0 => format!("{short}, slowest {slowest}"),
+                _ => format!("{failed} {gave_up}, {short}"),
+            };
+            (StyleRole::Failure, vec![long, short])
         }
         (done, 0) => {
-            let long = format!("{} completed, slowest {slowest}", requests(done));
-            (StyleRole::Healthy, vec![long, format!("{done} completed, slowest {slowest}")])
+            let wordings = vec![
+                format!("{} completed, slowest {slowest}", requests(done)),
+                format!("{done} completed, slowest {slowest}"),
+                format!("{done} done, slowest {slowest}"),
+            ];
+            (StyleRole::Healthy, wordings)
         }
         (done, failed) => {
             let wordings = vec![

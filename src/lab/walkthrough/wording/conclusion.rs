@@ -140,7 +140,7 @@ fn distinction(run: &Assessment<'_>, fault: &AssessedFault) -> &'static str {
         (_, E::FalseMessages | E::ReplayedMessages) => {
             "a Byzantine node can send what a correct one never would"
         }
-        (_, E::ExtraLoad) => "no node is broken, but past its capacity, retries add load",
+        (_, E::ExtraLoad) => "no node is broken, but retries can make an overload worse",
     }
 }
 

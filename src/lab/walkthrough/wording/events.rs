@@ -296,7 +296,7 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
         F::PassesForgery { to } => {
             format!("{who} cannot tell that it is forged, and passes it on to {to}")
         }
-        F::ForgeryReaches { nodes } => format!("the forged value has reached {nodes} nodes"),
+        F::ForgeryReaches { nodes } => format!("{nodes} nodes now hold a forged value"),
 
         F::GetsNoAck { member, helpers: 0 } => {
             format!("{who} gets no ack from {member}, so it suspects {member}")
@@ -322,7 +322,7 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
             format!("{member}'s heartbeat is overdue, but phi is too low to suspect it")
         }
         F::PhiExceeded { member, after } => format!(
-            "after {}, phi passes the threshold, and {who} suspects {member}",
+            "phi passes the threshold {} after the crash: {who} suspects {member}",
             format_rounded(*after)
         ),
         F::AllSuspect { member, nodes } => {
@@ -339,7 +339,9 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
         F::DecidesOther { value, peer, peers_value } => {
             format!("{peer} decides {}, but {who} decides {}", name(peers_value), name(value))
         }
-        F::Agree { nodes, liar } => format!("{liar} lies, but {} the same", doing(nodes, "decide")),
+        F::Agree { nodes, liar } => {
+            format!("{liar} lies, but only one value is decided, by {}", list(nodes))
+        }
         F::DecideNeither { liar } => {
             format!("{liar} has proposed two values, and neither is decided")
         }

@@ -37,8 +37,15 @@ pub(crate) struct Side {
     illustration: Illustration,
     /// The word for its verdict, if the usual one for its state would hide what it has achieved.
     achievement: Option<&'static str>,
-    /// Whether the fault has hit other nodes than in the first run, or at another time.
-    pub has_moved_fault: bool,
+    pub shift: Option<Shift>,
+}
+
+/// How the fault differs from that of the first run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Shift {
+    OtherNodes,
+    /// It has been put off until the cluster has started.
+    Later,
 }
 
 fn achievement(run: &Assessment<'_>) -> Option<&'static str> {
@@ -57,7 +64,7 @@ fn achievement(run: &Assessment<'_>) -> Option<&'static str> {
 impl Side {
     pub fn of(run: &Assessment<'_>, moment: Moment) -> Side {
         let illustration = Illustration::of_moment(run.session, &moment);
-        Side { moment, illustration, achievement: achievement(run), has_moved_fault: false }
+        Side { moment, illustration, achievement: achievement(run), shift: None }
     }
 
     fn caption(&self, summary: &RunSummary<'_>) -> String {
@@ -98,11 +105,18 @@ impl Side {
         let mut room = rows.top(CAPTION_ROWS);
         let caption = self.caption(summary);
         if let Some(fault) = summary.assessment.faults.last()
-            && self.has_moved_fault
+            && let Some(shift) = self.shift
             && wrapped(&caption, area.width.into()).len() < usize::from(CAPTION_ROWS)
         {
-            let hit = format!("Here, {} hits {}", fault.fault.id, names(&fault.targets, 3));
-            let forms = [format!("{hit} at {}.", summary.when(fault.onset)), format!("{hit}.")];
+            let hit = format!("{} hits {}", fault.fault.id, names(&fault.targets, 3));
+            let time = summary.when(fault.onset);
+            let forms = match shift {
+                Shift::OtherNodes => vec![format!("Here, {hit}.")],
+                Shift::Later => vec![
+                    format!("Its first election is later, so {hit} at {time}."),
+                    format!("Slower start: {hit} at {time}."),
+                ],
+            };
             put_fitting(&mut canvas, (room.x, room.y), forms, StyleRole::Active);
             room = Rect { y: room.y + 1, height: room.height - 1, ..room };
         }
