@@ -1,9 +1,9 @@
 //! The pages of the explanation screen: the subject's steps, its causes, and the run's other failures.
 
 use super::Lab;
-use super::recap::Recap;
-use crate::causes::{Episode, Exhibit, Stage, contained, episodes};
-use crate::lab::assessment::Assessment;
+use super::recap::{Entry, Recap};
+use crate::causes::{Episode, Exhibit, Line, Stage, contained, episodes};
+use crate::lab::assessment::{AssessedFault, Assessment};
 use crate::lab::subject::Subject;
 use crate::lab::walkthrough::{Containment, Link, Moment};
 use crate::oracles::{Finding, Severity};
@@ -24,6 +24,8 @@ pub(crate) struct Questions {
     containment: Option<Containment>,
     /// The finding that the headline names, with the stage at its moment.
     named: Option<(Finding, Still)>,
+    /// Whether the steps lead from a lie to that finding.
+    follows_lie: bool,
     pub page: usize,
 }
 
@@ -49,6 +51,16 @@ pub(crate) enum Evidence<'a> {
     Messages(&'a Diagram),
     Stage(&'a Still),
     Chart(&'a Exhibit),
+}
+
+impl<'a> Evidence<'a> {
+    fn of_entry(entry: &'a Entry) -> Evidence<'a> {
+        match &entry.illustration {
+            Some(Illustration::Messages(diagram)) => Evidence::Messages(diagram),
+            Some(Illustration::Stage(still)) => Evidence::Stage(still),
+            None => Evidence::Chart(&Exhibit::Lanes),
+        }
+    }
 }
 
 impl Questions {
@@ -78,6 +90,8 @@ impl Questions {
         questions.named = subject.finding.as_ref().map(|finding| {
             (finding.clone(), Still::of(run.session, &Moment::of_finding(run.session, finding)))
         });
+        questions.follows_lie = subject.story.as_ref().is_some_and(|story| story.is_unsafe)
+            && run.faults.last().is_some_and(AssessedFault::is_byzantine);
         if !subject.steps().is_empty() || first.is_none() {
             questions.recap = Recap::of(run, subject, questions.containment);
             // Going back to a step selects its record, which may have a finding too.
@@ -125,6 +139,33 @@ impl Questions {
         let current = self.causes[..self.current].iter();
         current.min_by_key(|question| question.asked.grade == Severity::Deviation)
     }
+
+    /// Chooses the picture for a line on the causes of `finding`, whose own messages are `diagram`.
+    fn evidence<'a>(
+        &'a self,
+        finding: &Finding,
+        line: &'a Line,
+        diagram: Option<&'a Diagram>,
+    ) -> Evidence<'a> {
+        let own = diagram.map_or(Evidence::Chart(&line.exhibit), Evidence::Messages);
+        let Some((_, still)) = self.named.as_ref().filter(|(named, _)| named == finding) else {
+            return own;
+        };
+        let is_onset = matches!(line.exhibit, Exhibit::Onset(..));
+        // A liar's first message is mostly an ordinary one, whereas the first step has the lie that mattered.
+        if let Some(recap) = &self.recap
+            && self.follows_lie
+            && (is_onset || line.stage == Stage::Fault)
+        {
+            return Evidence::of_entry(&recap.entries[recap.start()]);
+        }
+        // No message shows a wait, such as that of a blocked transaction.
+        let is_event = is_onset || matches!(line.exhibit, Exhibit::Event(..));
+        if diagram.is_none() && is_event && line.stage != Stage::Fault {
+            return Evidence::Stage(still);
+        }
+        own
+    }
 }
 
 /// Returns the latest error that a mechanism has masked, unless the subject's story accounts for that.
@@ -163,17 +204,12 @@ impl Lab {
         let mut sentences = Vec::new();
         if let Some(recap) = self.why.questions.open_recap() {
             for entry in &recap.entries {
-                let evidence = match &entry.illustration {
-                    Some(Illustration::Messages(diagram)) => Evidence::Messages(diagram),
-                    Some(Illustration::Stage(still)) => Evidence::Stage(still),
-                    None => Evidence::Chart(&Exhibit::Lanes),
-                };
                 sentences.push(Sentence {
                     link: entry.link,
                     text: &entry.text,
                     at: entry.at,
                     is_deciding: false,
-                    evidence,
+                    evidence: Evidence::of_entry(entry),
                 });
             }
         } else if let Some(explained) = self.explanation()
@@ -185,18 +221,8 @@ impl Lab {
                     Stage::Error => Link::Error,
                     Stage::Failure => Link::Failure,
                 };
-                let evidence = match (diagram, &self.why.questions.named) {
-                    (Some(diagram), _) => Evidence::Messages(diagram),
-                    // No message shows a wait, such as that of a blocked transaction.
-                    (None, Some((named, still)))
-                        if *named == explained.finding
-                            && link != Link::Fault
-                            && matches!(line.exhibit, Exhibit::Event(..) | Exhibit::Onset(..)) =>
-                    {
-                        Evidence::Stage(still)
-                    }
-                    (None, _) => Evidence::Chart(&line.exhibit),
-                };
+                let evidence =
+                    self.why.questions.evidence(&explained.finding, line, diagram.as_ref());
                 sentences.push(Sentence {
                     link,
                     text: &line.text,

@@ -36,7 +36,7 @@ pub(crate) fn open(state: &mut State) {
         forget_causes(lab);
     } else {
         lab.forget_outdated_explanations();
-        let run = Assessment::with_scene(&lab.session, &lab.scene);
+        let run = Assessment::with_scene(lab.session(), &lab.scene);
         lab.why.questions = Questions::about(&run, &subject, lab.selected_finding());
         let may_be_pending = subject.finding.is_none() && subject.steps().is_empty();
         if !(may_be_pending && open_pending_request(lab)) {

@@ -98,7 +98,7 @@ pub(super) fn draw(
             diagram.draw(lab.why.cursor.scroll, keys, &mut Canvas { buf, theme, area });
         }
         Evidence::Stage(still) => {
-            with_run_view(context, lab, |_, options| still.draw(options, area, buf))
+            with_run_view(context, lab, |_, options| still.draw(options, area, buf));
         }
         Evidence::Chart(exhibit) => {
             let plot = Rect { height: area.height - 1, ..area };

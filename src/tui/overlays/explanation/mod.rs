@@ -115,10 +115,12 @@ fn conclusion(context: &Context<'_>, lab: &Lab) -> Vec<(StyleRole, String)> {
             StyleRole::Leader,
             format!("Press {} to rerun with {best}.", context.keymap.key(Action::Remedy)),
         )),
-        (_, Some(None)) => Some(match search.and_then(|it| it.said.first()) {
-            Some(said) => (StyleRole::Leader, said.clone()),
-            None => (StyleRole::Muted, NO_FIX.to_owned()),
-        }),
+        (_, Some(None)) => match search.and_then(|search| search.said.first()) {
+            Some(said) => Some((StyleRole::Leader, said.clone())),
+            // The hint is about to offer a defence, which that sentence would seem to rule out.
+            None if lab.has_suggested_comparison() => None,
+            None => Some((StyleRole::Muted, NO_FIX.to_owned())),
+        },
         (_, None) => None,
     };
     confirmed.into_iter().chain(fix).collect()
@@ -281,7 +283,8 @@ mod tests {
         let mut buf = Buffer::empty(area);
         draw::draw(&state, area, &mut buf);
         let drawn: String = buf.content.iter().map(ratatui::buffer::Cell::symbol).collect();
-        assert!(drawn.contains("FAILURE   none so far: the fault is masked"), "{drawn}");
+        assert!(drawn.contains("CONTAINED By the quorum"), "{drawn}");
+        assert!(drawn.contains("FAILURE   None so far: the fault is masked"), "{drawn}");
     }
 
     #[test]

@@ -155,6 +155,7 @@ const fn is_about_state(fact: &Fact) -> bool {
             | F::AllInDoubt { .. }
             | F::DecidesWithout { .. }
             | F::FindsVote
+            | F::FreesLease { .. }
             | F::GetsNoAck { .. }
             | F::Proves { .. }
             | F::DelaysHeartbeat { .. }

@@ -60,7 +60,7 @@ impl Still {
         let event = prompt.map(|record| record.id);
         let options = ViewOptions { target: Selection::Nothing, event, ..options.clone() };
         self.with_summary(|summary| {
-            draw_topology(summary, &options, None, area, buf, &mut Vec::new())
+            draw_topology(summary, &options, None, area, buf, &mut Vec::new());
         });
     }
 }
