@@ -421,7 +421,10 @@ fn the_first_three_keys_end_with_a_failure_and_its_cause() {
             !chain.failures.is_empty() && chain.faults.len() == 1,
             &format!("{frames} frames"),
         );
-        frame.check(frame.text.contains("Why were requests slow?"), "the failure is shown");
+        frame.check(frame.text.contains("FAILURE   Timing failure"), "the failure is shown");
+        app::input(&mut state, Code::Tab);
+        let causes = Frame::of(&mut state, SIZES[0]);
+        causes.check(causes.text.contains("Why were requests slow?"), "its causes follow");
     }
 }
 

@@ -70,19 +70,21 @@ impl Run<'_> {
         assert!(numbers.any(|it: u32| it == count), "{name}: {count} in the lanes, but: {last}");
     }
 
-    /// Returns the lanes with their marks, the explanation, and its counts and times.
-    fn shown(&mut self) -> [String; 3] {
+    /// Returns the lanes with their marks, the causes, the first page, and its counts and times.
+    fn shown(&mut self) -> [String; 4] {
         let lanes = lanes(&self.state);
         self.act(Action::Why);
         self.check_against_lanes();
         let brief = self.lab().explanation().map(|it| {
             format!("{}\n{:#?}\n{}", it.brief.question, it.brief.lines, it.brief.confirmation)
         });
-        if brief.is_some() {
+        let sentences = self.lab().sentences();
+        let page = sentences.iter().map(|sentence| sentence.text).collect::<Vec<_>>().join("\n");
+        if !page.is_empty() {
             self.act(Action::Details);
         }
         let counts = self.state.over.is_some().then(|| Frame::of(&self.state, (120, 60)).text());
-        [lanes, brief.unwrap_or_default(), counts.unwrap_or_default()]
+        [lanes, brief.unwrap_or_default(), page, counts.unwrap_or_default()]
     }
 }
 

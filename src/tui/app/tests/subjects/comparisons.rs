@@ -21,7 +21,7 @@ const DIFFERENCES: [(&str, &str, &str); 13] = [
     ("multi-paxos-steady", "of the 3 promises", "is chosen"),
     ("primary-backup-steady", "cannot grant", "leader"),
     ("quorum-store-steady", "then read the older", "then read w"),
-    ("pbft-steady", "n3 and n4 have executed", "■■■■■"),
+    ("pbft-steady", "executed different requests", "■■■■■"),
     ("tendermint-steady", ", but n4 b", "have decided"),
     ("hotstuff-steady", "timed out in", "have decided"),
     ("generals-steady", ", but n3", "n2 and n3 decide"),
@@ -92,6 +92,7 @@ fn each_protocols_comparison_shows_the_difference_in_its_picture() {
                     .nth(1)
                     .unwrap_or_default();
                 !column.contains("F1")
+                    && (served == 0 || totals.trim().starts_with("in "))
                     && (served == 0 || format!(" {totals}").contains(&format!(" {served} ")))
             });
             if !differs || !counts_from_fault || !instances(&own).is_subset(&seen.instances) {
@@ -152,6 +153,7 @@ fn each_defence_is_judged_by_what_both_runs_have_done() {
         run.compare();
         let results = run.results();
         println!("{keys}, seed {seed}: {results:?}");
+        assert!(!run.text(LARGE).contains("Delays or lost"), "{}", run.text(LARGE));
         let sessions = run.sessions();
         let events = sessions.map(|session| has_event(keys, session));
         for (result, (has_happened, words)) in results.iter().zip(events) {
@@ -238,12 +240,26 @@ fn both_commit_protocols_are_shown_with_one_transaction() {
     let mut tally = Tally::default();
     for seed in share(1..=24) {
         let mut run = Run::open("two-phase-commit-steady", seed, &mut tally);
-        let fault = Tour::find("two-phase-commit").expect("a tour").beyond.fault.clone();
-        run.lab().apply(RunCommand::Inject { fault, heal_after: None });
-        run.lab().refresh();
+        run.inject_beyond("two-phase-commit");
         run.see_story();
         run.compare();
         let [own, other] = run.columns(SMALL).map(|column| instances(&column));
         assert!(own.len() == 1 && own == other, "seed {seed}\n{}", run.text(SMALL));
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_step_and_the_grid_count_the_same_forgeries() {
+    let mut tally = Tally::default();
+    for seed in share(1..=8) {
+        let mut run = Run::open("gossip-steady", seed, &mut tally);
+        run.inject_beyond("gossip");
+        let seen = run.see_story();
+        let last = seen.steps.last().expect("a step");
+        let count = last.split(' ').nth(1).expect("a count");
+        run.compare();
+        let [own, _] = run.columns(SMALL);
+        assert!(own.contains(&format!("✗ {count} with a forgery")), "{last}\n{own}");
     }
 }

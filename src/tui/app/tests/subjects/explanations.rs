@@ -1,7 +1,7 @@
 //! The pages of the explanation, and what it says about a fault that was tolerated.
 
 use super::super::{Run, Tally};
-use super::{SMALL, instances, names, one_line};
+use super::{LARGE, SMALL, instances, names, one_line};
 use crate::sim::{Address, EventId};
 use crate::tui::app::tick;
 use crate::tui::input::Code;
@@ -126,4 +126,68 @@ fn without_steps_a_blocked_transaction_is_explained_with_its_table() {
         assert_eq!(names(&headline), names(page.lines().next().expect("a title")), "{page}");
         assert!(!shown.is_empty() && instances(&page) == shown, "{shown:?}\n{page}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn liars_that_stop_the_chain_are_not_told_as_outvoted() {
+    let mut tally = Tally::default();
+    let mut deadlocks = 0;
+    for seed in 1..=24 {
+        let mut run = Run::open("tendermint-steady", seed, &mut tally);
+        run.inject_beyond("tendermint");
+        let seen = run.see_story();
+        if !seen.conclusion.starts_with("Stopped") {
+            continue;
+        }
+        deadlocks += 1;
+        let page = run.ask_why();
+        assert!(page.contains("gives up") && !page.contains(" decides "), "{page}");
+        run.key(Code::Esc);
+        assert_eq!(run.check_comparison(&seen), None);
+    }
+    assert!(deadlocks > 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_causes_of_a_forked_log_point_at_the_lie_of_the_steps() {
+    let mut tally = Tally::default();
+    for seed in 1..=4 {
+        let mut run = Run::open("steady", seed, &mut tally);
+        run.press("66");
+        let seen = run.see_story();
+        let write = seen.steps[0].trim_end_matches('.').rsplit(' ').next().expect("a name");
+        run.ask_why();
+        run.key(Code::Tab);
+        run.finish();
+        let page = run.text(LARGE);
+        let pointed = page.lines().find(|row| row.trim().starts_with("──►")).expect(&page);
+        assert!(pointed.contains(write), "{:?}\n{page}", seen.steps);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_fix_is_ruled_out_before_the_hint_offers_a_defence() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("steady", 1, &mut tally);
+    run.press("66");
+    run.see_story();
+    run.ask_why();
+    while !run.lab().helps.as_ref().expect("a search").is_known() {
+        tick(&mut run.state, 0, &mut || true);
+    }
+    assert!(run.lab().helps.as_ref().is_some_and(|search| search.said.is_empty()));
+    assert!(!run.text(SMALL).contains("No fix"), "{}", run.text(SMALL));
+}
+
+#[test]
+fn a_traitor_that_cannot_forge_is_contained_by_the_signatures() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("generals-s4-three-signed", 1, &mut tally);
+    run.advance(1_500);
+    assert!(run.text(SMALL).contains("Attempted forgery"), "{}", run.text(SMALL));
+    let page = run.ask_why();
+    assert!(page.contains("by signatures") && !page.contains("relaying"), "{page}");
 }

@@ -7,9 +7,12 @@ use std::collections::BTreeSet;
 
 use super::stage::Screen;
 use super::{Run, Tally, default_variants, in_every_protocol};
+use crate::lab::RunCommand;
+use crate::lab::tour::Tour;
 use crate::share::share;
 use crate::tui::app::{input, tick};
 use crate::tui::input::Code;
+use crate::tui::overview::focus::Narration;
 use crate::tui::overview::headline::Headline;
 
 const SMALL: (u16, u16) = (80, 24);
@@ -57,6 +60,13 @@ impl Run<'_> {
 
     fn text(&self, size: (u16, u16)) -> String {
         Screen::of(self, size).text()
+    }
+
+    /// Injects the fault of a protocol's second experiment, without the first.
+    fn inject_beyond(&mut self, protocol: &str) {
+        let fault = Tour::find(protocol).expect("a tour").beyond.fault.clone();
+        self.lab().apply(RunCommand::Inject { fault, heal_after: None });
+        self.lab().refresh();
     }
 
     /// Lets the open explanation or comparison finish, without the search for a fix.
@@ -109,7 +119,7 @@ impl Run<'_> {
                 if shown.says[0].starts_with(&format!("{}. ", seen.steps.len() + 1)) {
                     seen.steps.push(shown.says[0].clone());
                 }
-                if summary.narration.is_some_and(|told| told.has_verdict())
+                if summary.narration.is_some_and(Narration::has_verdict)
                     && shown == Headline::read(summary)
                 {
                     seen.conclusion = shown.says.join(" ");
