@@ -112,6 +112,11 @@ impl Frame {
                 "a lane counts its requests",
             );
         }
+        found.unless(!self.has("…"), "no text is cut");
+        self.check_numbers(seen, found);
+    }
+
+    pub fn check_headline(&self, run: &Assessment<'_>, found: &mut Contradictions) {
         let words = [
             ("HEALTHY", RunState::Healthy),
             ("TOLERATED", RunState::Tolerated),
@@ -127,8 +132,6 @@ impl Frame {
                 "the headline is the state",
             );
         }
-        found.unless(!self.has("…"), "no text is cut");
-        self.check_numbers(seen, found);
     }
 
     fn check_numbers(&self, seen: &Witness, found: &mut Contradictions) {

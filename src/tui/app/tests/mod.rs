@@ -33,6 +33,7 @@ use crate::sim::rng::mix;
 use crate::sim::{Address, Span};
 use crate::tui::input::action::{self, Action};
 use crate::tui::lab::Lab;
+use crate::tui::overview::focus::Stage;
 use crate::tui::screen_context::startup_options::{Options, Start};
 use crate::tui::views::view_inputs::Selection;
 
@@ -169,10 +170,15 @@ impl<'a> Run<'a> {
         let details =
             Frame::of(&self.state, [(160, 48), (120, 36), (80, 30)][self.tally.moments % 3]);
         super::update(&mut self.state, Action::Details);
+        let stage = self.summary(|summary| summary.narration.map(|told| told.stage));
         let run = Assessment::of(self.state.lab.as_ref().expect("an open run").session());
         let [mut on_overview, mut on_details] = [(); 2].map(|()| Contradictions::default());
         claims::check(&run, &self.witness, &mut on_overview);
         overview.check_overview(&run, &self.witness, &mut on_overview);
+        // During its steps, a walkthrough withholds any word that would be taken for the verdict.
+        if !matches!(stage, Some(Stage::Events(_))) {
+            overview.check_headline(&run, &mut on_overview);
+        }
         details.check_details(&run, &mut on_details);
         self.tally.moments += 1;
         self.tally.with_failure += usize::from(run.failure().is_some());
