@@ -6,7 +6,7 @@
 use crate::faults::spec::{Cut, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{listed_addresses, node_selector, start_condition};
-use crate::sim::{Address, FaultPrimitive, LinkImpairment, NodeSelector, Plan};
+use crate::sim::{Address, Choice, FaultPrimitive, LinkImpairment, NodeSelector, Plan};
 
 const INTACT: &str = "Every node with its state, and the links within each side.";
 const HEAL_TEXT: &str = "When you heal it. Messages dropped in the meantime are not recovered.";
@@ -76,6 +76,33 @@ pub const CANNOT_RECEIVE: Variant = Variant {
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",
     make: |target, _| fault_spec(target, Cut::CannotReceive),
 };
+
+/// A complete partition with half of the nodes, rounded down, on the target's side.
+///
+/// Only the lab's menu offers it. Seeds choose among `PARTITION.variants`, so another entry there
+/// would change their faults.
+pub(crate) const SPLIT: Variant = Variant {
+    letter: 's',
+    name: "split in two",
+    summary: "The cluster splits into halves that cannot communicate. If one is smaller, the \
+              target is in that one.",
+    takes: &[TargetKind::Node],
+    make: |target, nodes| fault_spec(&half_with(target, nodes), Cut::Complete),
+    ..COMPLETE
+};
+
+/// Adds the target's neighbours to it, until they are half of the nodes.
+fn half_with(target: &Target, nodes: u16) -> Target {
+    let size = nodes / 2;
+    match *target {
+        Target::Leader if size > 1 => Target::Chosen(Choice::LeaderAnd(size - 1)),
+        Target::Node(Address::Node(number)) if size > 1 => {
+            let first = number.min(nodes - size + 1);
+            Target::Nodes((first..first + size).map(Address::Node).collect())
+        }
+        _ => target.clone(),
+    }
+}
 
 fn fault_spec(target: &Target, kind: Cut) -> FaultSpec {
     FaultSpec::Partition { kind, isolate: target.clone() }

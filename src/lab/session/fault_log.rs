@@ -3,9 +3,9 @@
 use imbl::{OrdMap, Vector};
 
 use crate::protocols::facts::{Facts, Leadership, Notice, Sign};
-use crate::sim::ProcessState;
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, ClientReport, EventId, EventKind, FaultId, Instant, Record, Span};
+use crate::sim::{FaultPrimitive, NodeSelector, ProcessState};
 
 /// How long after a fault has healed a report that names its target still counts. Detectors act on
 /// old evidence for a while.
@@ -45,6 +45,16 @@ pub(crate) struct FaultHistory {
 impl FaultHistory {
     fn has_target(&self, node: Address) -> bool {
         self.targets.iter().any(|(_, target)| *target == node)
+    }
+
+    /// Returns whether a primitive cuts the links back into a group that the fault has partitioned.
+    /// If the other side is no larger, it would otherwise count as a target too.
+    fn is_way_back(&self, primitive: &FaultPrimitive) -> bool {
+        let FaultPrimitive::Link { to: NodeSelector::Only(group), .. } = primitive else {
+            return false;
+        };
+        let is_whole = group.len() == self.targets.len();
+        group.len() > 1 && is_whole && group.iter().all(|node| self.has_target(*node))
     }
 
     /// Returns whether the fault can be what `by` noticed at `now` when it blamed `of`.
@@ -113,6 +123,9 @@ impl FaultLog {
             (EventKind::Pulled { fault, lever: primitive }, _) => {
                 let Some(fault) = self.faults.get_mut(fault) else { return };
                 fault.applied.get_or_insert((record.id, record.at));
+                if fault.is_way_back(primitive) {
+                    return;
+                }
                 for node in primitive.held().unwrap_or_default() {
                     if node.is_node() && !fault.has_target(*node) {
                         fault.targets.push((record.id, *node));

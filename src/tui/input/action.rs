@@ -3,6 +3,7 @@
 //! These types are released and cannot grow. `Command` extends them.
 
 use crate::faults::classes::byzantine::BYZANTINE;
+use crate::faults::classes::partition::{PARTITION, SPLIT};
 use crate::faults::classes::service_variants::FOR_SERVICES;
 use crate::faults::{Class, FAULTS, Variant};
 use crate::lab::Scenario;
@@ -245,7 +246,7 @@ pub fn variants(digit: char) -> impl Iterator<Item = &'static Variant> {
 }
 
 /// Lists the fault variants in the menu that a digit key opens, each with its failure class. A
-/// service graph scenario adds variants that are specific to services.
+/// service graph adds variants that are specific to services, and a cluster can be split in two.
 pub(crate) fn menu_variants(
     digit: char,
     scenario: Option<&Scenario>,
@@ -257,6 +258,9 @@ pub(crate) fn menu_variants(
     let has_menu = has_services && classes(digit).any(|class| class.variants.len() > 1);
     let more = FOR_SERVICES.iter().filter(move |(class, _)| has_menu && class.digit == digit);
     let mut all: Vec<_> = usual.chain(more.map(|(class, variant)| (*class, variant))).collect();
+    if digit == PARTITION.digit && !has_services {
+        all.push((&PARTITION, &SPLIT));
+    }
     // The twins of an equivocating commander do not share its clients, so one is merely silent. The
     // traitor of the paper, who tells half of the lieutenants the opposite, is the next variant.
     if digit == BYZANTINE.digit && scenario.is_some_and(Scenario::relays_orders) {

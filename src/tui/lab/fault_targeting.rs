@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Lab, new_branch_message};
+use crate::faults::classes::partition::SPLIT;
 use crate::faults::{Class, FaultSpec, Target, TargetKind, Variant};
 use crate::lab::{Fault, FaultStatus, RunCommand};
 use crate::sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
@@ -124,10 +125,10 @@ impl Lab {
     pub fn inject(&mut self, variant: &Variant) -> Option<String> {
         let (mut target, scenario) = (self.target(), self.session.scenario());
         // A fault on a link needs concrete endpoints, so replace the target "the leader" with the
-        // node that leads now.
-        if let (Some(leader), Target::Leader, true) =
-            (self.leader(), &target, variant.takes.contains(&TargetKind::Link))
-        {
+        // node that leads now. So does a split, if the leader's followers include a lock service.
+        let needs_address = variant.takes.contains(&TargetKind::Link)
+            || variant.name == SPLIT.name && scenario.characteristics(false).lock_service.is_some();
+        if let (Some(leader), Target::Leader, true) = (self.leader(), &target, needs_address) {
             target = Target::Node(leader);
         }
         let mut fault = (variant.make)(&target, scenario.nodes);

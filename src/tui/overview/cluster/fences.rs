@@ -62,10 +62,12 @@ pub(super) fn read(
     let wall = |side: &Vec<Address>| {
         let all = run.scene.nodes.len();
         let minority = format!("minority: {} of {all}", side.len());
+        let half = format!("partition: {} of {all}", side.len());
         let labels: &[&str] = match side.len() {
             // A single node's card names the partition itself.
             1 => &[],
             size if 2 * size < all => &[&minority, "minority"],
+            size if 2 * size == all => &[&half, "partition"],
             _ => &["partition"],
         };
         fence(FenceKind::Wall, side, labels)

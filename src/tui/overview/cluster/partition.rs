@@ -28,7 +28,11 @@ impl Partition {
     pub fn of(run: &RunView<'_>) -> Partition {
         let links = run.scene.links.iter().filter(|link| link.cut && link.from != link.to);
         let links = links.filter(|link| link.from.is_node() && link.to.is_node());
-        let nodes = run.scene.nodes.iter().map(|node| node.address).collect();
+        let mut nodes: Vec<Address> = run.scene.nodes.iter().map(|node| node.address).collect();
+        // Of two equal sides, the first gets the wall, and that should be the target's.
+        let faults = run.scene.links.iter().filter(|link| link.cut).map(|link| link.fault);
+        let targets = faults.max().and_then(|fault| run.session.targets_of(fault));
+        nodes.order_by_key(|node| !targets.unwrap_or_default().contains(node));
         Partition::new(nodes, links.map(|link| (link.from, link.to)).collect())
     }
 
