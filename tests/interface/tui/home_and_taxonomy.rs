@@ -325,12 +325,14 @@ fn classes_that_share_a_key_keep_their_variants_apart() {
     let mut state = at_home((80, 24));
     press(&mut state, "enter");
     for (digit, order) in [
-        ("6", ["┃ Byzantine", "message replay", "┃ silent corruption", "mercurial core"]),
-        ("9", ["┃ overload", "thundering herd", "┃ configuration", "wrong peer list"]),
+        ("6", ["Byzantine  ", "message replay", "silent corruption  ", "mercurial core"]),
+        ("9", ["overload  ", "thundering herd", "configuration  ", "wrong peer list"]),
     ] {
         press(&mut state, digit);
         let shown = shows(&mut state, order);
-        assert!(order.map(|it| shown.find(it)).is_sorted(), "{shown}");
+        let column =
+            |text| shown.lines().find_map(|line| Some(line.split_once(text)?.0.chars().count()));
+        assert!(order.map(column).is_sorted(), "{shown}");
         press(&mut state, "esc");
     }
     state.size = (200, 60);
