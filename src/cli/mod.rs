@@ -29,6 +29,7 @@ mod resolve_run_argument;
 mod run_seeds;
 mod run_within_event_limit;
 mod suggest_command;
+mod suggest_setting;
 
 use std::fmt::Display;
 use std::io::{ErrorKind, Write};
@@ -208,7 +209,9 @@ pub fn main() -> color_eyre::Result<ExitCode> {
         let is_printed = print(grouped_help::text(&Cli::command())).is_ok();
         return Ok(if is_printed { ExitCode::SUCCESS } else { ExitCode::from(BAD_INPUT) });
     }
-    let cli = Cli::try_parse().unwrap_or_else(|error| suggest_command::add_tips(error).exit());
+    let cli = Cli::try_parse().unwrap_or_else(|error| {
+        suggest_command::add_tips(suggest_setting::add_tip(error, std::env::args_os())).exit()
+    });
     former_commands::tell_user();
     output::progress_line::start();
     let result = dispatch(cli);

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::output::service_metrics::service_levels_json::stats;
 use super::output::text_layout::{format_thousands, wrap_hanging};
-use super::resolve_run_argument::with_settings;
 use crate::lab::scenario::ServiceGraph;
+use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::service_levels::{Recorder, Stats};
 use crate::lab::{Scenario, Session, Trial};
 use crate::oracles::client_harm::Harm;

@@ -9,16 +9,15 @@ use crate::cli::files;
 pub use crate::lab::RunSource;
 use crate::lab::incidents::Incident;
 use crate::lab::parse::source_map::locate;
-use crate::lab::parse::translate_ron_errors::{a, same_name};
+use crate::lab::parse::translate_ron_errors::a;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
 pub use crate::lab::run_source::{SEED, stem};
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
-use crate::lab::scenario::overrides::OverrideError;
 use crate::lab::scenario::script::saved_seed;
-use crate::lab::scenario::{PlannedSwitch, build_simulation, builtin, overrides, read_scenario};
+use crate::lab::scenario::switch_overrides::with_settings;
+use crate::lab::scenario::{builtin, read_scenario};
 use crate::lab::{Replay, Scenario, ScenarioFile, decode, incidents};
-use crate::mechanisms::setting_id;
 use crate::protocols;
 use crate::sim::{Instant, Span};
 use crate::talks::{Talk, TalkPosition};
@@ -83,45 +82,6 @@ pub(super) fn current_or_former<T, E>(
              instead\n"
         ));
         Ok(changed)
-    })
-}
-
-/// Applies comma-separated `NAME=VALUE` settings to a scenario. A setting can also turn a mechanism
-/// switch on or off from the start of the run, as `NAME=true` or `NAME=false`. A scenario field
-/// that accepts the same setting takes precedence.
-pub fn with_settings(
-    scenario: &Scenario,
-    settings: &str,
-) -> std::result::Result<Scenario, OverrideError> {
-    overrides::set(scenario, settings).or_else(|error| {
-        let switches = build_simulation::switches(scenario);
-        let (mut fields, mut toggles) = (Vec::new(), Vec::new());
-        for one in overrides::settings(settings) {
-            let toggle = overrides::parts(one).ok().and_then(|(name, value)| {
-                let switch = switches.iter().find(|known| same_name(known, setting_id(name)))?;
-                Some(PlannedSwitch {
-                    at: Span::ZERO,
-                    switch: (*switch).into(),
-                    on: value.parse().ok()?,
-                })
-            });
-            match toggle.filter(|_| overrides::set(scenario, one).is_err()) {
-                Some(toggle) => toggles.push(toggle),
-                None => fields.push(one),
-            }
-        }
-        if toggles.is_empty() {
-            return Err(error);
-        }
-        let mut changed = scenario.clone();
-        for toggle in toggles {
-            changed.switches.retain(|planned| planned.switch != toggle.switch);
-            changed.switches.insert(0, toggle);
-        }
-        if !fields.is_empty() {
-            return overrides::set(&changed, &fields.join(","));
-        }
-        changed.check().map_or(Err(error), |()| Ok(changed))
     })
 }
 

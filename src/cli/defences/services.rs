@@ -7,8 +7,8 @@ use std::ops::ControlFlow;
 
 use crate::cli::output::text_layout::{format_thousands, wrap_hanging};
 use crate::cli::protective_defaults::Loss;
-use crate::cli::resolve_run_argument::with_settings;
 use crate::lab::scenario::ServiceGraph;
+use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::{Session, Trial};
 use crate::protocols::mesh::{NeedSpec, PartSpec};
 use crate::sim::collections::Sort;

@@ -2,8 +2,9 @@ use std::collections::BTreeSet;
 
 use super::services::{self, Guard};
 use super::{Defence, Saviour, Worse, find, wording};
-use crate::cli::resolve_run_argument::{given, with_settings};
+use crate::cli::resolve_run_argument::given;
 use crate::lab::run_source::RunSource;
+use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::{Session, read_scenario};
 use crate::mechanisms;
 use crate::sim::{Address, EventKind, Instant};

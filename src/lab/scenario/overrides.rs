@@ -6,25 +6,18 @@
 //! invalid value gives the same error as in a file.
 
 use std::fmt;
-use std::ops::Range;
 
 use super::Scenario;
+use super::script::BY_HAND;
+use super::setting_path::TokenizedScenario;
 #[doc(hidden)]
 pub use crate::compat::types::lab_scenario_overrides::*;
 use crate::lab::parse;
-use crate::lab::parse::source_map::{Kind, Token};
-use crate::lab::parse::translate_ron_errors::{
-    EXPECTED_STRING, Wording, did_you_mean, one_of, same_name,
-};
-use crate::lab::parse::{former_names, source_map};
-use crate::mechanisms::setting_id;
+use crate::lab::parse::Problem;
+use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::translate_ron_errors::{EXPECTED_STRING, Wording, same_name};
 use crate::protocols::ProtocolSpec;
-use crate::protocols::mesh::renamed_fields;
-
-/// Fields that a path may omit: `api.db` is `protocol.api.needs.db`, and `slow.by` is
-/// `faults.slow.fault.by`.
-const OMITTABLE_FIELDS: [&str; 9] =
-    ["protocol", "needs", "faults", "fault", "network", "workload", "disk", "service", "bounds"];
+use crate::sim::Address;
 
 const SERVICE_TIME: &str = "service_time";
 
@@ -54,20 +47,19 @@ pub fn set(scenario: &Scenario, text: &str) -> Result<Scenario, OverrideError> {
     let mut changed = scenario.clone();
     for setting in settings(text) {
         let (path, value) = parts(setting).map_err(|wording| wrong(setting, wording))?;
+        let path = &*with_fault_id(&changed, path);
         let retry = |wording| {
             let mut longer = unambiguous_paths(&changed, path).into_iter();
             longer.find_map(|path| apply_one(&changed, &path, value).ok()).ok_or(wording)
         };
         changed = apply_one(&changed, path, value)
             .or_else(retry)
+            .or_else(|wording| apply_one(&changed, path, &spelled_out(value)).or(Err(wording)))
             .map_err(|wording| wrong(setting, wording))?;
     }
     // Validate the scenario only after all overrides are applied, because one override may be valid
     // only together with another.
-    changed.check().map_err(|problem| {
-        let (message, expected, help) = (problem.message, problem.expected, problem.help);
-        wrong(text, Wording { message, expected, help })
-    })?;
+    check(&changed, text)?;
     // A default bound follows the detector's settings.
     let default = |it: &Scenario| super::default_bound::progress_within(&it.protocol, it.nodes);
     let is_default =
@@ -76,6 +68,55 @@ pub fn set(scenario: &Scenario, text: &str) -> Result<Scenario, OverrideError> {
         changed.bounds.progress_within = default(&changed);
     }
     Ok(changed)
+}
+
+/// Validates a scenario that the overrides in `text` have changed.
+pub(super) fn check(changed: &Scenario, text: &str) -> Result<(), OverrideError> {
+    let Err(problem) = changed.check() else { return Ok(()) };
+    let message = match culprit(changed, &problem) {
+        Some(culprit) => format!("{culprit} fails: {}", problem.message),
+        None => problem.message,
+    };
+    let wording = Wording { message, expected: problem.expected, help: problem.help };
+    Err(OverrideError { setting: text.trim().into(), wording })
+}
+
+/// Names the line of the script or the fault that has a problem. An override has no place in a file
+/// to point at.
+fn culprit(scenario: &Scenario, problem: &Problem) -> Option<String> {
+    match problem.path[..] {
+        [Field("script"), Item(index), ..] => Some(scenario.script().nth(index)?.title(index)),
+        [Field("faults"), Item(index), ..] => {
+            let id = &scenario.faults.get(index)?.id;
+            Some(format!("the fault `{}`", id.strip_prefix(BY_HAND).unwrap_or(id)))
+        }
+        _ => None,
+    }
+}
+
+/// Replaces a fault's number, as screens and reports show it in `F1.rate`, with its id. A name from
+/// the scenario takes precedence.
+pub(crate) fn with_fault_id(scenario: &Scenario, path: &str) -> String {
+    let Some((first, rest)) = path.split_once('.') else { return path.to_owned() };
+    let mut numbered = scenario.faults.iter().zip(scenario.fault_ids());
+    match numbered.find(|(_, number)| same_name(&number.to_string(), first)) {
+        Some((planned, _)) if TokenizedScenario::new(&scenario.to_ron()).find(first).is_none() => {
+            format!("faults.{}.{rest}", planned.id)
+        }
+        _ => path.to_owned(),
+    }
+}
+
+/// Reads a value as the short form of a target or a latency: `n1 n2`, `50ms` or `1ms..10ms`.
+fn spelled_out(value: &str) -> String {
+    let words: Vec<&str> = value.split_whitespace().collect();
+    let are_nodes = words.iter().all(|word| word.parse::<Address>().is_ok());
+    match words[..] {
+        [node] if are_nodes => format!("Node({node:?})"),
+        _ if are_nodes => format!("Nodes({words:?})"),
+        _ if value.contains("..") => format!("Uniform({value:?})"),
+        _ => format!("Fixed({value:?})"),
+    }
 }
 
 /// Spells out the other meanings of a short path: a fault can have the name of a service, and a
@@ -91,7 +132,7 @@ fn unambiguous_paths(scenario: &Scenario, path: &str) -> Vec<String> {
 pub fn before(scenario: &Scenario, text: &str) -> String {
     let path = settings(text).next().and_then(|first| first.split('=').next()).unwrap_or_default();
     let text = scenario.to_ron();
-    let written = TokenizedScenario { text: &text, tokens: source_map::tokens(&text).collect() };
+    let written = TokenizedScenario::new(&text);
     let found = path.split('.').try_fold(0, |at, name| written.enter(at, name.trim()).ok());
     found.map_or_else(String::new, |at| format!("{} = {}", path.trim(), &text[written.range(at)]))
 }
@@ -127,7 +168,7 @@ pub fn settings(text: &str) -> impl Iterator<Item = &str> {
 
 fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, Wording> {
     let text = super::slo::with_entry_for(scenario, path).to_ron();
-    let written = TokenizedScenario { text: &text, tokens: source_map::tokens(&text).collect() };
+    let written = TokenizedScenario::new(&text);
     let names: Vec<&str> = path.split('.').map(str::trim).collect();
     let (mut at, mut inside, mut omitted) = (0, 0, None);
     for name in &names {
@@ -143,13 +184,9 @@ fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, W
         let is_time = at > 0 && (*name == "takes" || same_name(name, SERVICE_TIME));
         let is_time = is_time && written.fields(at).iter().any(|(known, _)| known == "takes");
         let name = if is_time { SERVICE_TIME } else { name };
-        // A plain setting of the protocol does not hide the fields of the scenario's namesake.
-        let namesake = |value: usize| {
-            let is_hiding = at == 0 && names.len() > 1 && written.fields(value).is_empty();
-            let mut own = written.fields(0).into_iter();
-            own.find(|it| is_hiding && it.0 == name).map_or(value, |it| it.1)
-        };
-        match written.enter(at, name).map(namesake) {
+        let is_group = at == 0 && names.len() > 1;
+        let found = if is_group { written.enter_group(name) } else { written.enter(at, name) };
+        match found {
             Ok(value) if !is_time || written.token_text(value - 2) == SERVICE_TIME => at = value,
             found => {
                 omitted = written.omitted_field(at, name);
@@ -193,160 +230,8 @@ fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, W
 /// Returns whether the text is exactly one RON value, such as `20` or `[db]`, with nothing after
 /// it.
 fn is_single_value(value: &str) -> bool {
-    let written = TokenizedScenario { text: value, tokens: source_map::tokens(value).collect() };
+    let written = TokenizedScenario::new(value);
     written.skip_value(0) == written.tokens.len()
-}
-
-/// The RON text of a scenario and its tokens, used to find the value that a path such as
-/// `api.db.pool` refers to.
-struct TokenizedScenario<'a> {
-    text: &'a str,
-    tokens: Vec<Token>,
-}
-
-impl TokenizedScenario<'_> {
-    fn kind(&self, at: usize) -> Option<Kind> {
-        self.tokens.get(at).map(|token| token.kind)
-    }
-
-    fn token_text(&self, at: usize) -> &str {
-        self.tokens.get(at).map_or("", |token| self.text[token.range.clone()].trim_matches('"'))
-    }
-
-    fn is_none(&self, at: usize) -> bool {
-        self.token_text(at) == "None"
-    }
-
-    /// Lists the fields or items of the value that starts at token `at`, as pairs of name and first
-    /// token index. A list item is named by its `id` field, or else by its position, counted from
-    /// 1.
-    fn fields(&self, at: usize) -> Vec<(String, usize)> {
-        let open = at + usize::from(self.kind(at) == Some(Kind::Word));
-        let Some(Kind::Punctuation(bracket @ ('(' | '{' | '['))) = self.kind(open) else {
-            return Vec::new();
-        };
-        // If the parentheses only wrap another bracketed value, as in `Mesh({…})`, list the fields
-        // of that inner value.
-        if bracket == '(' && matches!(self.kind(open + 1), Some(Kind::Punctuation('(' | '{'))) {
-            return self.fields(open + 1);
-        }
-        let (mut fields, mut next) = (Vec::new(), open + 1);
-        while !matches!(self.kind(next), None | Some(Kind::Punctuation(')' | '}' | ']'))) {
-            let value = if bracket == '[' { next } else { next + 2 };
-            let name = if bracket == '[' {
-                let id = self.fields(next).into_iter().find(|(name, _)| name == "id");
-                id.map_or_else(
-                    || (fields.len() + 1).to_string(),
-                    |(_, id)| self.token_text(id).into(),
-                )
-            } else if self.kind(next + 1) == Some(Kind::Punctuation(':')) {
-                self.token_text(next).to_owned()
-            } else {
-                break;
-            };
-            fields.push((name, value));
-            next = self.skip_value(value);
-            next += usize::from(self.kind(next) == Some(Kind::Punctuation(',')));
-        }
-        fields
-    }
-
-    /// Lists the names that can come next in a setting's path, after the value at token `at`. These
-    /// are the value's own fields, plus those nested in any field listed in `OMITTABLE_FIELDS`.
-    fn path_candidates(&self, at: usize) -> Vec<(String, usize)> {
-        let own = self.fields(at);
-        let passed =
-            OMITTABLE_FIELDS.iter().filter_map(|name| own.iter().find(|(known, _)| known == name));
-        let passed: Vec<_> = passed.flat_map(|(_, value)| self.path_candidates(*value)).collect();
-        own.into_iter().chain(passed).collect()
-    }
-
-    /// Returns the index of the first token of the field `name`, within the value that starts at
-    /// token `at`.
-    ///
-    /// # Errors
-    /// Fails if the value has no such field. The error lists the valid names.
-    fn enter(&self, at: usize, name: &str) -> Result<usize, Wording> {
-        let known = self.path_candidates(at);
-        // At the top level of the scenario (`at == 0`), look for `name` among the protocol's fields
-        // first, and then among the scenario's own fields.
-        let protocol = known.iter().find(|(known, _)| at == 0 && known == "protocol");
-        let first = protocol.map_or_else(Vec::new, |(_, protocol)| self.path_candidates(*protocol));
-        let find = |is_meant: &dyn Fn(&str) -> bool| {
-            first.iter().chain(&known).find(|(known, _)| is_meant(known)).map(|(_, value)| *value)
-        };
-        // Look for an exact match for `name` first, and then for a field that has `name` as an
-        // alias. For example, `cache` selects a dependency called `cache` if there is one.
-        // Otherwise it selects the field `keeps`, whose alias is `cache`.
-        let found = find(&|known| same_name(known, name) || known == setting_id(name));
-        let renamed =
-            |known: &str| former_names::current_settings(known).any(|it| same_name(it, name));
-        if let Some(value) = found.or_else(|| find(&renamed)) {
-            return Ok(value);
-        }
-        let (owner, accepted) = self.accepted_fields(at).filter(|_| at > 0).unwrap_or_default();
-        let mut all: Vec<&str> = known.iter().map(|(name, _)| name.as_str()).collect();
-        let omitted: Vec<&str> = accepted.iter().copied().filter(|it| !all.contains(it)).collect();
-        all.extend(omitted);
-        all.retain(|name| !former_names::is_former_name(&owner, name));
-        let first: Vec<&str> = first.iter().map(|(name, _)| name.as_str()).collect();
-        let expected = match (&first[..], &all[..]) {
-            ([], []) => "a value: this setting has no fields".to_owned(),
-            ([], all) => one_of(all),
-            (first, _) => format!("{}, or a field of the scenario", one_of(first)),
-        };
-        let mut wording = Wording::new(format!("there is no setting `{name}`"), expected);
-        let hint = renamed_fields::foreign_field_hint(&owner, name).map(str::to_owned);
-        wording.help = hint.or_else(|| did_you_mean(name, &all));
-        Err(wording)
-    }
-
-    /// Returns the byte offset of the first field of the struct at token `at`.
-    fn first_field(&self, at: usize) -> Option<usize> {
-        // Find the first token of the first field's value. The field's name is two tokens earlier,
-        // before the colon.
-        let (_, first) = self.fields(at).into_iter().next()?;
-        (self.kind(first - 1) == Some(Kind::Punctuation(':')))
-            .then(|| self.tokens[first - 2].range.start)
-    }
-
-    /// Returns the name of the struct that starts at token `at`, and the names of all its valid
-    /// fields.
-    fn accepted_fields(&self, at: usize) -> Option<(String, &'static [&'static str])> {
-        let (before, after) = self.text.split_at(self.first_field(at)?);
-        parse::accepted_fields::<Scenario>(&format!("{before}no_such_field: 0, {after}"))
-    }
-
-    /// Looks for the field `name` among the fields that serialization omitted because they have
-    /// their default value. Returns the field's name, and the byte offset in the RON text at which
-    /// to insert it.
-    fn omitted_field(&self, at: usize, name: &str) -> Option<(&'static str, usize)> {
-        let protocol = self.fields(at).into_iter().find(|(name, _)| at == 0 && name == "protocol");
-        protocol.map(|(_, protocol)| protocol).into_iter().chain([at]).find_map(|at| {
-            let mut fields = self.accepted_fields(at)?.1.iter();
-            let field = fields.find(|it| same_name(it, name) || **it == setting_id(name))?;
-            Some((*field, self.first_field(at)?))
-        })
-    }
-
-    /// Returns the index of the first token after the value that starts at `at`.
-    fn skip_value(&self, mut at: usize) -> usize {
-        let mut depth = 0_usize;
-        loop {
-            match self.kind(at) {
-                None => return at,
-                Some(Kind::Punctuation('(' | '[' | '{')) => depth += 1,
-                Some(Kind::Punctuation(')' | ']' | '}' | ',')) if depth == 0 => return at,
-                Some(Kind::Punctuation(')' | ']' | '}')) => depth -= 1,
-                Some(_) => {}
-            }
-            at += 1;
-        }
-    }
-
-    fn range(&self, at: usize) -> Range<usize> {
-        self.tokens[at].range.start..self.tokens[self.skip_value(at) - 1].range.end
-    }
 }
 
 #[cfg(test)]

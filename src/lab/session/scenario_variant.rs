@@ -9,6 +9,7 @@ use crate::faults::{FaultSpec, Target};
 use crate::lab::RUN_MAX;
 use crate::lab::scenario::script::port;
 use crate::lab::scenario::script::{BY_HAND, Line};
+use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::scenario::{
     PlannedFault, PlannedSwitch, Scenario, TopologySpec, build_simulation, overrides,
     resolve_service_graph,
@@ -45,7 +46,7 @@ pub enum Change {
     Spread,
     /// Sets the number of nodes.
     Nodes(u16),
-    /// Overrides settings of a service graph: `api.db.pool = 20`.
+    /// Overrides settings in the syntax of `--set`: `api.db.pool = 20`.
     Setting(String),
     /// Replaces the protocol with the named one, using its default settings.
     Algorithm(&'static str),
@@ -83,7 +84,7 @@ impl Change {
             },
             Change::Spread => changed.topology = TopologySpec::Spread { zones: zones(scenario)? },
             Change::Nodes(nodes) => changed.nodes = *nodes,
-            Change::Setting(text) => changed = overrides::set(&changed, text).ok()?,
+            Change::Setting(text) => changed = with_settings(&changed, text).ok()?,
             // A script names the messages and timers of its own protocol.
             Change::Algorithm(_) if scenario.script().next().is_some() => return None,
             Change::Algorithm(name) => {
@@ -105,9 +106,10 @@ impl Change {
     ) -> Option<Session> {
         if let Change::Algorithm(_) = self {
             let changed = self.apply(&Scenario { switches: Vec::new(), ..scenario.clone() })?;
-            return Some(Session::start(port::adapt(scenario, changed, seed)?, None, seed));
+            let changed = port::adapt(scenario, changed, seed)?;
+            return Some(Session::start(retitled(changed), None, seed));
         }
-        Some(Session::start(self.apply(scenario)?, custom.cloned(), seed))
+        Some(Session::start(retitled(self.apply(scenario)?), custom.cloned(), seed))
     }
 
     /// Returns whether this change can affect the session's run. It is `false` only for a change of
@@ -274,6 +276,15 @@ impl fmt::Display for Change {
             Change::Algorithm(name) => f.write_str(name),
         }
     }
+}
+
+/// Replaces a title that a change may have made false, such as "Five Raft nodes". A textbook moment
+/// keeps its title, by which it is recognised.
+pub(crate) fn retitled(scenario: Scenario) -> Scenario {
+    if scenario.is_scripted() {
+        return scenario;
+    }
+    Scenario { title: scenario.neutral_title(), ..scenario }
 }
 
 /// Returns whether the scenario's protocol has configurable quorum sizes that are all set to a

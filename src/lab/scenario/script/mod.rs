@@ -56,6 +56,11 @@ impl<'a> Line<'a> {
         let (text, caption) = whole.split_once("//").unwrap_or((whole, ""));
         Some(Line { at: planned.at, text: text.trim(), caption: caption.trim() })
     }
+
+    /// Names the line in a message, given its index in the script.
+    pub fn title(&self, index: usize) -> String {
+        format!("line {} of the script (\"{}\")", index + 1, self.text)
+    }
 }
 
 /// Stores a line of a file among the scenario's switches.

@@ -1,0 +1,60 @@
+//! Suggests `--set nodes=7` for a setting that was written as a flag, such as `--nodes 7`.
+
+use std::ffi::OsString;
+
+use clap::CommandFactory;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+
+use super::Cli;
+use crate::lab::read_scenario;
+use crate::lab::scenario::builtin;
+use crate::lab::scenario::setting_path::TokenizedScenario;
+use crate::mechanisms;
+use crate::protocols::PROTOCOLS;
+
+/// Replaces the tip for an unknown flag, if it names a setting and the command has `--set`.
+pub(super) fn add_tip(
+    mut error: clap::Error,
+    words: impl Iterator<Item = OsString>,
+) -> clap::Error {
+    let (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) =
+        (error.kind(), error.get(ContextKind::InvalidArg))
+    else {
+        return error;
+    };
+    let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
+    let Some(name) = flag.strip_prefix("--").map(|name| name.replace('-', "_")) else {
+        return error;
+    };
+    if !has_set(&words) || !is_setting(&name) {
+        return error;
+    }
+    let value = value_of(flag, &words).unwrap_or("VALUE");
+    let tip = format!("to change a setting, use '--set {name}={value}'");
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    error
+}
+
+fn has_set(words: &[String]) -> bool {
+    let program = Cli::command();
+    let command = words.iter().skip(1).find_map(|word| program.find_subcommand(word));
+    command
+        .is_some_and(|command| command.get_arguments().any(|flag| flag.get_long() == Some("set")))
+}
+
+/// Returns whether any protocol's default scenario has the setting.
+fn is_setting(name: &str) -> bool {
+    let mut scenarios = PROTOCOLS.iter().filter_map(|entry| {
+        let steady = builtin::steady(entry);
+        read_scenario(&steady, builtin::find(&steady)?).ok()
+    });
+    mechanisms::of_switch(name).is_some()
+        || scenarios.any(|scenario| TokenizedScenario::new(&scenario.to_ron()).find(name).is_some())
+}
+
+/// Finds the value in `--nodes 7` or `--nodes=7`.
+fn value_of<'a>(flag: &str, words: &'a [String]) -> Option<&'a str> {
+    let joined = words.iter().find_map(|word| word.strip_prefix(flag)?.strip_prefix('='));
+    let next = words.iter().skip_while(|word| *word != flag).nth(1);
+    joined.or(next.map(String::as_str).filter(|word| !word.starts_with("--")))
+}
