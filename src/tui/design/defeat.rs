@@ -48,12 +48,13 @@ impl Defeat {
             });
         match breach {
             Breach::Slo(result) => failures = vec![capitalised(&missed(result)) + "."],
-            // The brief rules this error out, so here it is the failure.
+            // The error stays an error, as in the lab. The failure is the broken requirement.
+            Breach::Unexpected(property) if failures.is_empty() => {
+                let name = display_names::error_name(property);
+                failures.push(format!("The brief rules out this error: {name}."));
+            }
             _ if failures.is_empty() => failures.extend(errors.pop()),
             _ => {}
-        }
-        if let (Breach::Unexpected(property), true) = (breach, failures.is_empty()) {
-            failures.push(capitalised(display_names::error_name(property)) + ".");
         }
         // The lab reports two leaders, but the brief is about the election, and the old one is paused.
         if let Some(Measurement::Election(after)) =

@@ -137,6 +137,7 @@ fn check_defeat(brief: &'static Brief, design: &Design) -> Vec<&'static str> {
         }
         Breach::Unexpected(property) => {
             assert!(explained.is_some_and(|it| it.property == *property), "{name}");
+            assert!(!failure.contains("The cluster has no leader"), "the lab calls that an error");
         }
         Breach::Slo(missed) => {
             assert!(failure.contains(&service_levels::limit(missed)), "{name}: {failure}");

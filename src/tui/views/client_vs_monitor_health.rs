@@ -143,7 +143,7 @@ pub(super) fn node_rows<'a>(
     let mut row = Row::new(options.theme).say(StyleRole::Muted, " clients");
     row.tab(VALUE_COLUMN);
     let mut lines = vec![row.say(style, text)];
-    lines.push(heading(options, "monitor", size));
+    lines.extend(headings(options, "monitor", size));
     for (observer, active) in views.of(node) {
         let name = format!("{} {}", observer.monitor, observer.probe);
         let status = Status::classify(run, node, observer.monitor, active.cell);
@@ -176,7 +176,7 @@ pub(super) fn monitor_rows<'a>(
             format!("{}: pings only", crate::mechanisms::setting_title(switch)),
         ));
     }
-    lines.push(heading(options, "failed/all", size));
+    lines.extend(headings(options, "failed/all", size));
     let views = observed_health(run);
     let nodes = run.scene.nodes.iter().map(|node| node.address);
     let of_mine = |node| views.of(node).find(|(observer, _)| observer.monitor == monitor);
@@ -201,19 +201,24 @@ pub(super) fn monitor_rows<'a>(
 const VALUE_COLUMN: usize = 15;
 /// The screen column at which the probe result starts in the health table.
 const PROBE_COLUMN: usize = 14;
+const DURATIONS_COLUMN: usize = PROBE_COLUMN + "probe ".len() + STATUS_WIDTH;
 
-/// Builds the table's header row.
-fn heading<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Row<'a> {
+/// Builds the table's header. A wide table has one more row, which spans the durations.
+fn headings<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Vec<Row<'a>> {
     let mut row = Row::new(options.theme).say(StyleRole::Title, format!(" {name}"));
     row.tab(PROBE_COLUMN);
     row.add(StyleRole::Title, "probe status");
-    if size.width >= WIDE_TABLE_WIDTH {
-        row.add(StyleRole::Muted, " / seconds seen by");
-        for (cell, head) in Cell::ALL.into_iter().zip(DURATION_HEADINGS) {
-            row.add(mark(cell).1, format!("{head:>DURATION_WIDTH$}"));
-        }
+    if size.width < WIDE_TABLE_WIDTH {
+        return vec![row];
     }
-    row
+    let mut span = Row::new(options.theme);
+    span.tab(DURATIONS_COLUMN + 1);
+    span.add(StyleRole::Title, "seconds with a problem seen by");
+    row.tab(DURATIONS_COLUMN);
+    for (cell, head) in Cell::ALL.into_iter().zip(DURATION_HEADINGS) {
+        row.add(mark(cell).1, format!("{head:>DURATION_WIDTH$}"));
+    }
+    vec![span, row]
 }
 
 /// Builds a row of the health table: a monitor's probe result and the node's status. A wide table

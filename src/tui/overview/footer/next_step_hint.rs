@@ -5,6 +5,7 @@ use crate::faults::Target;
 use crate::lab::tour::{Comparison, Experiment};
 use crate::tui::input::{command::Command, keymap::Keymap};
 
+use crate::lab::Origin;
 use crate::lab::assessment::{AssessedFault, State};
 use crate::lab::text::statements::stale_leader_question;
 use crate::oracles::Subject;
@@ -71,6 +72,9 @@ pub(crate) enum TourStep {
 
 /// Suggests the next step of the experiments, or else whatever `read` does.
 pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Keymap) -> Next {
+    if let Some(asks) = waiting_for_leader(summary) {
+        return Next { asks, ..Next::default() };
+    }
     let usual = || read(summary, selected, &|it| keymap.key(it));
     let (key, asks) = match (summary.tour_step, summary.assessment.faults.last()) {
         (Some(TourStep::Begin(it)), _) => {
@@ -111,6 +115,25 @@ pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Ke
         _ => return usual(),
     };
     Next { key, asks, hint: String::new() }
+}
+
+/// Names the faults that the user has aimed at the leader after an earlier fault removed it.
+fn waiting_for_leader(summary: &RunSummary<'_>) -> Option<String> {
+    let waiting = summary.assessment.faults.iter().skip(1).filter(|fault| {
+        fault.fault.origin == Origin::Hand
+            && fault.fault.spec.wants_leader()
+            && fault.targets.is_empty()
+            && fault.healed.is_none()
+            && !fault.is_armed
+    });
+    let ids: Vec<FaultId> = waiting.map(|fault| fault.fault.id).collect();
+    let subject = match ids[..] {
+        [] => return None,
+        [only] => format!("{only} waits"),
+        [first, second] => format!("{first} and {second} wait"),
+        _ => format!("{} faults wait", ids.len()),
+    };
+    Some(format!("{subject} for the next leader. To hit a node now, select it first."))
 }
 
 /// Returns the keys of a failure class that inject an experiment's fault into a fresh cluster.
