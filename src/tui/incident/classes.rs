@@ -77,6 +77,17 @@ pub(super) fn table<'a>(day: &IncidentRun, theme: &'a Theme, width: u16) -> Vec<
     [heading].into_iter().chain(classified(day).flat_map(row)).collect()
 }
 
+/// Names the classes that a second account gives the incident, but that none of its steps has.
+pub(super) fn unsupported_classes(incident: &Incident) -> Vec<&'static str> {
+    let mut absent = Vec::new();
+    for class in incident.steps().filter_map(|step| step.told_as.as_ref()?.class) {
+        if incident.steps().all(|step| step.class != Some(class)) {
+            absent.push(class.title());
+        }
+    }
+    absent
+}
+
 /// Lists the conclusions of an incident beneath a heading, if it has any.
 pub(super) fn conclusions<'a>(incident: &Incident, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     let item = |(text, number): (&String, u32)| {

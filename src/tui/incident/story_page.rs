@@ -146,7 +146,16 @@ fn ending<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Vec<Row<'a>>
         return vec![[label, text_pages::what_if_result(view, theme, width)].concat(), figures];
     }
     let last = if conclusions.is_empty() { figures } else { conclusions };
-    let parts = [classes::table(day, theme, width), last];
+    let mut table = classes::table(day, theme, width);
+    let absent = classes::unsupported_classes(view.incident);
+    if !absent.is_empty() {
+        let absent = absent.join(" and ");
+        let text = format!(
+            "Another account adds {absent} failures, but the sources do not. Press d for why."
+        );
+        table.extend(paragraph(theme, StyleRole::Muted, &text, width));
+    }
+    let parts = [table, last];
     parts.into_iter().filter(|it| !it.is_empty()).collect()
 }
 
