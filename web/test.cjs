@@ -115,6 +115,22 @@ async function manualMode(page, address) {
   await sees(page, "screen", /drop #1 write c1/);
 }
 
+// Changes a setting, goes on in the changed run, and opens that from its token.
+async function aChangedRun(page, address) {
+  await page.goto(`${address}?changed#steady`);
+  await sees(page, "screen", /Raft, 5 nodes/);
+  await page.keyboard.type(":nodes=4");
+  await sees(page, "screen", /nodes is now 5/);
+  await page.keyboard.press("Enter");
+  await sees(page, "screen", /with nodes = 4[^]*keep the other/);
+  await tap(page, "O");
+  await sees(page, "screen", /Raft, 4 nodes/);
+  await tap(page, "s");
+  await sees(page, "screen", /FL[34]-|does not fit/);
+  await page.goto(`${address}?reopened#${await wordOf(page)}`);
+  await sees(page, "screen", /Raft, 4 nodes/);
+}
+
 // A reload or another link asks first if it would lose a run, and only then.
 async function unsavedRun(page, address) {
   const other = await page.context().newPage();
@@ -281,6 +297,7 @@ async function main() {
     await aLesson(page, address);
     await anOnCallCase(page, address);
     await manualMode(page, address);
+    await aChangedRun(page, address);
     await unsavedRun(page, address);
     await aTalk(page, address);
     await aDesign(page, address);

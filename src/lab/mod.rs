@@ -17,6 +17,7 @@ pub mod text;
 pub(crate) mod tour;
 pub mod trace_queries;
 pub(crate) mod walkthrough;
+pub(crate) mod what_if;
 
 pub use incidents::builtin_summaries::Incident;
 pub use parse::encoding::decode;

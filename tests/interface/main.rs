@@ -81,4 +81,5 @@ mod tui {
     mod service_graph;
     mod slides;
     mod unsaved;
+    mod what_if;
 }

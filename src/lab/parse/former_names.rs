@@ -49,6 +49,11 @@ pub(crate) fn current_settings(former: &str) -> impl Iterator<Item = &'static st
     own.chain(renamed_fields::current_names(former))
 }
 
+/// Returns the current name of a scenario's field that is not part of a service graph.
+pub(crate) fn current_field(name: &str) -> &str {
+    IN_SCENARIOS.iter().find(|renamed| renamed.2 == name).map_or(name, |renamed| renamed.1)
+}
+
 /// Like [`current_settings`], for every kind of file.
 pub(crate) fn current_names(former: &str) -> impl Iterator<Item = &'static str> {
     let own = IN_LESSONS_AND_TALKS.iter().filter(move |it| it.2 == former).map(|it| it.1);

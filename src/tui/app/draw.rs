@@ -9,6 +9,7 @@ use super::state::{Overlay, State};
 use crate::lessons::story::markup::Phrase;
 use crate::talks::audience_votes;
 use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::manual;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
@@ -325,8 +326,17 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
             draw_at_bottom(state, prose, state.context().draw_keys(&keys, area, buf, drawn), buf);
         }
         Prompt::Branch { .. } | Prompt::Other { .. } => {
-            let Some((title, items, selected)) = prompt.list() else { return };
-            let rows = menu::draw(theme, (title, &items, selected), area, buf);
+            let Some((title, items, selected)) = prompt.list(&state.app().comparison_groups) else {
+                return;
+            };
+            let search = state.context().hints().name(Command::PALETTE);
+            let note = match prompt {
+                Prompt::Other { .. } if !search.is_empty() => {
+                    format!(" {search} changes any other setting ")
+                }
+                _ => String::new(),
+            };
+            let rows = menu::draw(theme, (title, &items, selected), &note, area, buf);
             *drawn = Drawn { rows, ..Drawn::default() };
         }
     }

@@ -12,8 +12,10 @@ use super::unsaved::Pending;
 use crate::lessons::Input;
 use crate::tui::home::showcase::Showcase;
 use crate::tui::lab::Lab;
+use crate::tui::lab::comparison_menu::Group;
 use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::modal_prompts::Prompt;
+use crate::tui::overlays::setting_form::SettingForm;
 use crate::tui::screen_context::screen::{Request, Screen};
 use crate::tui::screen_context::{Context, Practice};
 
@@ -33,6 +35,10 @@ pub(crate) struct App {
     pub keep_theme: Option<KeepTheme>,
     /// The selected item in the menu of fault variants.
     pub(super) variant_index: usize,
+    /// The heading of each row in the menu of comparisons.
+    pub(super) comparison_groups: Vec<Group>,
+    /// The settings that the open search can change, or why there are none.
+    pub(super) settings: Option<Result<SettingForm, &'static str>>,
 }
 
 #[derive(Debug)]
@@ -70,6 +76,8 @@ impl State {
             showcase: None,
             keep_theme: None,
             variant_index: 0,
+            comparison_groups: Vec::new(),
+            settings: None,
             practice: Practice { cases: 0, briefs: Vec::new() },
         };
         self.keymap.attachment.get().unwrap_or(&EMPTY)

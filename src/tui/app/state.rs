@@ -263,6 +263,7 @@ impl State {
         let names = self.scenario().map(Names::of).unwrap_or_default();
         self.theme = self.theme.clone().with_names(names);
         self.drawn = Drawn::default();
+        self.app_mut().settings = None;
     }
 
     /// Shows a toast and logs its text.
@@ -361,6 +362,7 @@ impl State {
             lab: self.lab.as_deref(),
             presenter: self.show.as_deref(),
             home_entries: self.home.listed.as_deref().unwrap_or_default(),
+            settings: self.app().settings.as_ref(),
             toast: self.toast.as_ref().map(|toast| toast.text.as_str()),
             options: &self.options,
             keymap: &self.keymap,

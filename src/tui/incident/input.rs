@@ -114,8 +114,11 @@ pub(in crate::tui) fn handle_action(
 
 /// Goes to the story's next sentence, or says that there is none.
 fn go_on(lab: &mut Lab) -> Option<String> {
-    if lab.incident.shown()?.page == Page::Summary {
-        return Some("This is the end of the story. Press r to restart.".to_owned());
+    let player = lab.incident.shown()?;
+    if player.page == Page::Summary {
+        let offer =
+            if player.incident.what_ifs.is_empty() { "r to restart" } else { "= for a what-if" };
+        return Some(format!("This is the end of the story. Press {offer}."));
     }
     start_seek(lab, SeekTarget::NextStep);
     None
@@ -167,8 +170,11 @@ fn handle_menu_action(
             }
         }
         Action::Open => {
-            let chosen: Vec<usize> =
-                if ticked.is_empty() { vec![*cursor] } else { ticked.iter().copied().collect() };
+            let mut chosen = ticked.clone();
+            if chosen.is_empty() || chosen.iter().eq(player.applied.1.iter().flatten()) {
+                chosen.insert(*cursor);
+            }
+            let chosen: Vec<usize> = chosen.into_iter().collect();
             match player.incident.scenario_with(&chosen) {
                 Ok(_) => {
                     player.revealed.extend(chosen.iter().filter(|_| chosen.len() == 1));

@@ -15,6 +15,7 @@ use crate::tui::input::command::{PAGES, UP_DOWN};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::spans::draw_rows;
 
+use crate::tui::input::action::Action;
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::overview::Controls;
@@ -60,6 +61,7 @@ impl<'a> View<'a> {
                 Some(incident.what_if_titles(&player.compared_what_ifs))
             }
             _ if !session.commands().is_empty() => Some("your changes".to_owned()),
+            _ if player.typed_settings.is_some() => player.typed_settings.clone(),
             None => Some("other settings".to_owned()),
             Some(what_ifs) if !what_ifs.is_empty() => Some(incident.what_if_titles(what_ifs)),
             Some(_) => None,
@@ -225,11 +227,26 @@ fn footer<'a>(
     width: u16,
 ) -> Vec<Row<'a>> {
     let waiting = view.player.pending_seek.is_some().then_some("Simulating…");
-    let message = controls.said.as_deref().filter(|message| !message.is_empty()).or(waiting);
+    let offer = what_if_offer(view, controls);
+    let said = controls.said.as_deref().filter(|message| !message.is_empty());
+    let message = said.or(waiting).or(offer.as_deref());
     let lines = |text| Row::new(theme).hanging(StyleRole::Accent, text, width.into());
     let (mut rows, keys) = (message.map_or(Vec::new(), lines), controls.key_row(theme, width));
     rows.extend((!keys.is_empty()).then_some(keys));
     rows
+}
+
+/// Offers the what-ifs on the last page of a story that the user plays.
+fn what_if_offer(view: &View<'_>, controls: &Controls<'_>) -> Option<String> {
+    let key = controls.keymap.key(Action::Compare);
+    let is_end = view.player.page == Page::Summary && view.lab.user_controls_time();
+    if !is_end || view.incident.what_ifs.is_empty() || controls.keys.is_empty() || key.is_empty() {
+        return None;
+    }
+    Some(match view.baseline {
+        None => format!("What would have helped? Press {key} for the what-ifs."),
+        Some(_) => format!("What else would have helped? Press {key} for another what-if."),
+    })
 }
 
 /// Builds a section heading: the title, a horizontal line and, at the right, the first of `notes`

@@ -11,6 +11,7 @@ pub(crate) enum Command {
     SingleStep,
     SingleBack,
     ChangeProtocol,
+    OtherRun,
     StepBack,
     OpenLab,
     Glossary,

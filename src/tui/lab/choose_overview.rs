@@ -3,6 +3,7 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
 
 use super::Lab;
 use super::lesson_controller::LessonController;
@@ -118,10 +119,13 @@ pub(crate) fn draw(
     match (&lab.other, lab.current_observer()) {
         (Some(other), _) => {
             let contrast = lab.judged_comparison().and_then(|compared| compared.contrast.as_ref());
-            let caption = contrast.and_then(Contrast::caption);
+            let caption = lab.script_warning().or_else(|| contrast.and_then(Contrast::caption));
             let caption = &caption.unwrap_or_else(|| side_by_side::shared(&run, &other.twin));
             let there = RunSnapshot::new(&other.name, &other.twin.session);
-            let lanes = &[Lane { name: "this run", moment: run }, there.lane()];
+            let mut names = lab.compared.own_names.iter().map(String::as_str);
+            let fits = |name: &&str| name.width() + 2 <= usize::from(area.width / 2);
+            let name = names.find(fits).unwrap_or("this run");
+            let lanes = &[Lane { name, moment: run }, there.lane()];
             let mut summaries = lanes.each_ref().map(|lane| RunSummary::read(&lane.moment));
             lab.narrow_to_subject(&mut summaries);
             let runs = &Runs { lanes, summaries: &summaries, caption };

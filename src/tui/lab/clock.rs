@@ -3,6 +3,7 @@
 use super::{Lab, auto_speed};
 use crate::sim::Instant;
 use crate::sim::script::directive::Cue;
+use crate::tui::overview::side_by_side::CATCH_UP_LAG;
 
 /// Number of simulation steps that playback runs between checks of the frame deadline.
 pub(super) const STEPS_PER_SLICE: u64 = 256;
@@ -70,6 +71,8 @@ impl Lab {
         }
         if let Some(other) = &mut self.other {
             other.follow(&self.session, out_of_time);
+            self.compared.is_catching_up =
+                other.twin.session.clock() + CATCH_UP_LAG < self.scene.now;
             self.judge_comparison();
         }
         if !self.running || self.waits_for_other() {

@@ -11,7 +11,7 @@ use crate::lab::tour::Comparison;
 use crate::lab::walkthrough::{
     Fact, Link, Measure, Moment, Occasion, Outcome, VERDICT_PERIOD, Verdict, Walkthrough,
 };
-use crate::lab::{ComparisonRun, Fault, Seek, Session};
+use crate::lab::{Change, ComparisonRun, Fault, Seek, Session};
 use crate::oracles::Finding;
 use crate::sim::Instant;
 use crate::tui::overview::contrast::{Contrast, Shift, Side, results};
@@ -30,9 +30,15 @@ pub(in crate::tui) struct Compared {
     due: Option<(Instant, usize)>,
     resumes: bool,
     pub contrast: Option<Contrast>,
+    /// How the other run differs, unless it only lacks a fault.
+    pub change: Option<Change>,
+    /// Names for this run that give its values of the typed settings, longest first.
+    pub own_names: Vec<String>,
+    /// Whether the other run has been too slow to reach this one.
+    pub is_catching_up: bool,
 }
 
-fn variant_of(comparison: &'static Comparison) -> RunVariant {
+pub(super) fn variant_of(comparison: &'static Comparison) -> RunVariant {
     RunVariant::Named(comparison.name.clone(), comparison.change())
 }
 
@@ -58,17 +64,6 @@ fn shift(own: &AssessedFault, theirs: &AssessedFault) -> Option<Shift> {
 }
 
 impl Lab {
-    /// Lists what the run can be compared with. A suggested comparison comes first.
-    pub(crate) fn comparisons(&self) -> Vec<RunVariant> {
-        let mut all = RunVariant::all(&self.session, &self.asked);
-        let run = Assessment::with_scene(&self.session, &self.scene);
-        if let Some(suggestion) = self.suggested_comparison(&run) {
-            all.retain(|variant| *variant != RunVariant::With(suggestion.change()));
-            all.insert(0, variant_of(suggestion));
-        }
-        all
-    }
-
     pub(crate) fn has_suggested_comparison(&self) -> bool {
         self.suggested_comparison(&Assessment::with_scene(&self.session, &self.scene)).is_some()
     }
@@ -103,7 +98,11 @@ impl Lab {
             resumes: self.running
                 || suggestion.is_some()
                 || self.other.is_some() && self.compared.resumes,
-            contrast: None,
+            change: match variant {
+                RunVariant::Without(..) => None,
+                RunVariant::With(change) | RunVariant::Named(_, change) => Some(change.clone()),
+            },
+            ..Compared::default()
         };
         if offered.is_some() {
             self.tour_progress.compared = latest;

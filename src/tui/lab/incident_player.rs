@@ -66,6 +66,8 @@ pub(crate) struct IncidentPlayer {
     /// (what-ifs) that were applied to produce it. The indices are `None` if the scenario differs
     /// from the real incident in any other way.
     pub applied: (Scenario, Option<Vec<usize>>),
+    /// The settings that the user has changed in the search, if any.
+    pub typed_settings: Option<String>,
     pub pending_seek: Option<SeekTarget>,
     /// Where the story is, unless a lesson or a talk controls time. The session follows it.
     pub playhead: Playhead,
@@ -131,6 +133,7 @@ impl IncidentPlayer {
             revealed: BTreeSet::new(),
             rerun: None,
             applied: (scenario.clone(), incident.applied_what_ifs(scenario)),
+            typed_settings: None,
             pending_seek: None,
             playhead: Playhead::default(),
             followed: sample_at(session.clock()),
@@ -152,6 +155,9 @@ impl IncidentPlayer {
         let own = self.applied.1.iter().flatten().filter(|_| self.compared_what_ifs.is_empty());
         let changes = self.compared_what_ifs.iter().chain(own).map(|it| &incident.what_ifs[*it]);
         match changes.collect::<Vec<_>>()[..] {
+            [] if let Some(settings) = &self.typed_settings => {
+                format!("This is the same day with {settings}.")
+            }
             [] => incident.opening.as_ref().map_or(&incident.summary, |it| &it.says).clone(),
             [only] => only.description(),
             ref all => all.iter().map(|it| &*it.says).collect::<Vec<_>>().join(" "),
@@ -191,7 +197,8 @@ impl IncidentPlayer {
 
     pub(in crate::tui) fn open(&mut self, page: Page) {
         (self.page, self.scroll) = (page, 0);
-        self.menu.1.clear();
+        // A slide may show a what-if already, and the question is then what else would help.
+        self.menu.1 = self.applied.1.iter().flatten().copied().collect();
     }
 
     /// Returns all that is known of the run that is shown, including what is still to be played.
@@ -374,7 +381,11 @@ impl Lab {
             SeekTarget::PreviousStep => {
                 Some(here.previous(&run, is_whole).unwrap_or_else(|| opening(0)))
             }
-            SeekTarget::Opening if player.compared_what_ifs.is_empty() => Some(opening(0)),
+            SeekTarget::Opening
+                if player.compared_what_ifs.is_empty() && player.typed_settings.is_none() =>
+            {
+                Some(opening(0))
+            }
             SeekTarget::Opening => run
                 .divergence(&run.incident.actual_run())
                 .or(run.is_over().then_some(0))

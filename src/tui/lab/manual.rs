@@ -7,7 +7,7 @@ use crate::lab::{RunCommand, Seek};
 use crate::sim::kernel::director::{Clock, Director, Waiting};
 use crate::sim::script::directive::Cue;
 use crate::sim::script::{Pattern, Sentence};
-use crate::sim::{Address, EventId};
+use crate::sim::{Address, EventId, Instant};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::styled_row::capitalised;
 
@@ -168,6 +168,16 @@ impl Lab {
         });
         let before = self.manual.history.pop().map(|it| (it.moves, it.selected));
         (self.manual.scroll, self.manual.is_single_step) = (0, false);
+        // A slide's lines are commands from before the lab was opened, and so are not in the history.
+        let mut commands = self.session.commands().iter().filter(|(at, _)| *at <= here.at);
+        if before.is_none()
+            && let Some((at, command)) = commands.next_back()
+            && *command != RunCommand::say(&Sentence::Stop)
+        {
+            let before = Instant(at.0 - 1);
+            self.manual.selected = None;
+            return self.seek(Seek::Time(before));
+        }
         let before = before.or(has_begun.then(|| (here.moves - 1, None)));
         self.manual.selected = before.and_then(|(_, selected)| selected);
         before.is_some_and(|(moves, _)| self.seek(Seek::Moves(moves)))

@@ -4,9 +4,11 @@
 
 pub mod auto_speed;
 pub mod build_control_hints;
+mod changed_run;
 pub(crate) mod choose_overview;
 mod clock;
 mod comparison;
+pub(crate) mod comparison_menu;
 pub mod comparison_run;
 mod course_task;
 mod experiments;
@@ -132,6 +134,7 @@ pub struct Lab {
     pub other: Option<Box<ComparisonView>>,
     /// What that comparison is about.
     compared: comparison::Compared,
+    lineage: changed_run::Lineage,
     /// The node, client or monitor whose point of view is shown instead of the true state of the
     /// system, if any.
     pub watcher: Option<Viewpoint>,
@@ -227,6 +230,7 @@ impl Lab {
             news: StatusLine::default(),
             other: None,
             compared: comparison::Compared::default(),
+            lineage: changed_run::Lineage::default(),
             watcher: None,
             asked: Vec::new(),
             guide: None,

@@ -5,8 +5,13 @@ use crate::lab::RunCommand;
 use crate::sim::Instant;
 
 impl Lab {
-    /// Returns whether the user has done something to the run since it was opened or saved.
+    /// Returns whether closing the run, and any that it has replaced, would lose the user's work.
     pub(in crate::tui) fn is_unsaved(&self) -> bool {
+        self.has_unsaved_actions() || self.lineage.earlier.as_deref().is_some_and(Lab::is_unsaved)
+    }
+
+    /// Returns whether the user has done something to the run since it was opened or saved.
+    pub(in crate::tui) fn has_unsaved_actions(&self) -> bool {
         let count = self.session.commands().len();
         let has_delivered = count > 0
             && self.session.director().is_some_and(|it| it.is_manual)
@@ -16,6 +21,10 @@ impl Lab {
     }
 
     pub(in crate::tui) fn mark_saved(&mut self) {
+        // The changed run has the earlier one's commands.
+        if let Some(earlier) = &mut self.lineage.earlier {
+            earlier.mark_saved();
+        }
         (self.kept, self.kept_moves) =
             (self.session.commands().len(), self.session.frontier().moves);
     }

@@ -5,8 +5,8 @@ use tui_input::Input;
 
 use crate::causes::RunVariant;
 use crate::lab::Session;
-use crate::lab::session::scenario_variant::Change;
 use crate::tui::input::action::Action;
+use crate::tui::lab::comparison_menu::Group;
 
 /// A modal prompt that waits for user input.
 #[derive(Debug)]
@@ -67,17 +67,6 @@ impl Ask {
     }
 }
 
-/// Returns the heading under which the menu lists a comparison run.
-const fn group(variant: &RunVariant) -> &'static str {
-    match variant {
-        RunVariant::Without(..) => "FAULTS",
-        RunVariant::Named(..) => "WHAT IF",
-        RunVariant::With(Change::Switch { .. }) => "MECHANISMS",
-        RunVariant::With(Change::Algorithm(_)) => "PROTOCOLS",
-        RunVariant::With(_) => "SETTINGS",
-    }
-}
-
 impl Prompt {
     /// Creates an empty text prompt.
     pub fn text(ask: Ask) -> Prompt {
@@ -99,20 +88,22 @@ impl Prompt {
     }
 
     /// Returns the title, items and selected index of a list prompt, or `None` for other prompts.
-    pub(crate) fn list(&self) -> Option<(&'static str, Vec<String>, usize)> {
+    /// `groups` has the heading of each comparison, unless another program has listed them.
+    pub(crate) fn list(&self, groups: &[Group]) -> Option<(&'static str, Vec<String>, usize)> {
         match self {
             Prompt::Branch { items, selected } => {
                 Some((" Switch to which branch? ", items.clone(), *selected))
             }
             Prompt::Other { items, selected } => {
-                // Name each group beside its first item.
-                let is_first =
-                    |index: usize| index == 0 || group(&items[index - 1]) != group(&items[index]);
-                let line = |(index, item)| {
-                    format!("{:12}{item}", if is_first(index) { group(item) } else { "" })
-                };
-                let items = items.iter().enumerate().map(line).collect();
-                Some((" Compare with the same run … (Enter chooses) ", items, *selected))
+                let mut lines = Vec::new();
+                let mut previous = None;
+                for (index, item) in items.iter().enumerate() {
+                    let group =
+                        if groups.len() == items.len() { groups[index] } else { Group::of(item) };
+                    let is_first = previous.replace(group) != Some(group);
+                    lines.push(format!("{:12}{item}", if is_first { group.heading() } else { "" }));
+                }
+                Some((" Compare with the same run … (Enter chooses) ", lines, *selected))
             }
             _ => None,
         }

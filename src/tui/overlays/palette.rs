@@ -1,13 +1,15 @@
-//! The search palette: glossary terms, actions, fault variants, themes, lessons and scenarios.
+//! The search palette: glossary terms, actions, fault variants, themes, lessons, scenarios and the
+//! open run's settings.
 
 use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher};
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Margin, Position, Rect};
+use ratatui::layout::{Constraint, Margin, Position, Rect};
 use tui_input::Input;
 
 use crate::lab::parse::translate_ron_errors::same_name;
 use crate::lab::scenario::builtin;
+use crate::lab::what_if::settings::Setting;
 use crate::lessons::glossary::{Term, contains_words};
 use crate::lessons::{LESSONS, glossary};
 use crate::sim::collections::Sort;
@@ -16,6 +18,7 @@ use crate::tui::home::places::{self, Place};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
+use crate::tui::overlays::setting_form::{self, Entry};
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
@@ -26,8 +29,12 @@ use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::styled_row::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, THEMES};
 
-/// Maximum length of the query, in characters.
+/// Maximum length of a search, in characters.
 const QUERY_MAX: usize = 64;
+/// The most settings among the results of an ordinary search.
+const SETTINGS_MAX: usize = 8;
+/// The `Item::key` of a setting.
+const SETTING: &str = "setting";
 /// Maximum width of the palette, in columns.
 const WIDTH_MAX: u16 = 120;
 /// Maximum height of the palette, in rows.
@@ -78,6 +85,7 @@ impl Palette {
         let is_attempt =
             context.front.scope() == Scope::Manual && (self.found.is_empty() || has_address);
         (is_attempt || Sentence::parse(text).is_some())
+            && Entry::read(text).is_none()
             && Command::Manual.unavailable_reason(context).is_none()
     }
 
@@ -99,16 +107,22 @@ impl Palette {
             Code::PageUp => self.selected = self.selected.saturating_sub(10),
             Code::PageDown => self.selected = (self.selected + 10).min(last),
             Code::Enter => return PaletteRequest::Choose(self.selected),
+            Code::Tab => return PaletteRequest::Complete,
+            Code::Char(_) if !control && self.is_full() => {}
             _ => {
-                let full = self.input.value().chars().count() >= QUERY_MAX;
-                if full && matches!(key.code, Code::Char(_)) {
-                    return PaletteRequest::Nothing;
-                }
                 type_into(&mut self.input, key);
-                return PaletteRequest::Search(self.input.value().to_owned());
+                return PaletteRequest::Search;
             }
         }
         PaletteRequest::Nothing
+    }
+
+    fn is_full(&self) -> bool {
+        let text = self.input.value();
+        match Entry::read(text) {
+            Some(entry) => entry.is_too_long(),
+            None => text.chars().count() >= QUERY_MAX,
+        }
     }
 }
 
@@ -118,11 +132,27 @@ pub(crate) enum PaletteRequest {
     Close,
     /// Perform the action of the search result with this index.
     Choose(usize),
-    /// Replace the list with the results for this query.
-    Search(String),
+    /// Complete the name of a setting.
+    Complete,
+    /// Replace the list with the results for the new text.
+    Search,
 }
 
 impl Item {
+    pub(crate) fn of_setting(setting: &Setting) -> Item {
+        let name = setting.name.clone();
+        Item { action: Action::Compare, name, key: SETTING.to_owned(), reason: None }
+    }
+
+    pub(crate) fn is_setting(&self) -> bool {
+        self.action == Action::Compare && self.key == SETTING
+    }
+
+    fn setting<'a>(&self, context: &Context<'a>) -> Option<&'a Setting> {
+        let form = context.settings?.as_ref().ok()?;
+        if self.is_setting() { form.settings.named(&self.name) } else { None }
+    }
+
     /// Returns the command that the item stands for. `Item` is released, so a command that has no
     /// `Action` is listed as `Action::Palette`, under the name that it has in a keymap file.
     pub(crate) fn command(&self) -> Command {
@@ -244,8 +274,15 @@ pub(crate) fn search(context: &Context<'_>, query: &str) -> Vec<Item> {
             found.push(item);
         }
     }
+    // A service graph has hundreds of settings, which a fuzzy match would bring up for any word.
+    if let Some(Ok(form)) = context.settings
+        && !query.trim().is_empty()
+    {
+        found.extend(form.matches(query).into_iter().take(SETTINGS_MAX).map(Item::of_setting));
+    }
     found.order_by_cached_key(|item| {
-        let is_action = item.action.entry().is_some() && item.reason.is_none();
+        let is_action =
+            item.action.entry().is_some() && item.reason.is_none() && !item.is_setting();
         let title = item.lesson_title(context);
         let closeness = match item.term() {
             None if is_action && same_name(&item.name, query) => 0,
@@ -256,7 +293,8 @@ pub(crate) fn search(context: &Context<'_>, query: &str) -> Vec<Item> {
             Some(term) if term.matches(query) => 4,
             _ => 5,
         };
-        let kind = (matches!(item.action, Action::Listed(_)), item.term().is_some());
+        let kind =
+            (matches!(item.action, Action::Listed(_)), item.term().is_some(), item.is_setting());
         (closeness, item.reason.is_some(), kind)
     });
     found
@@ -269,11 +307,48 @@ pub(crate) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    let inner = draw_centred_box(context.theme, area, WIDTH_MAX, HEIGHT_MAX, " Search ", buf)
-        .inner(Margin::new(1, 0));
+    let theme = context.theme;
+    let mut place = area.centered(Constraint::Length(WIDTH_MAX), Constraint::Length(HEIGHT_MAX));
+    let status = setting_status(context, palette, place.width.saturating_sub(4));
+    if let Some(status) = &status {
+        // The box keeps its top, and uncovers as much of the run as it can.
+        let rows = palette.found.len().min(HEIGHT_MAX.into()) as u16;
+        place.height = place.height.min(3 + status.height() + rows);
+    }
+    let title = if status.is_some() { " Change a setting " } else { " Search " };
+    let inner =
+        draw_centred_box(theme, place, WIDTH_MAX, HEIGHT_MAX, title, buf).inner(Margin::new(1, 0));
     if inner.height < 2 || inner.width < 4 {
         return;
     }
+    draw_input(context, palette, inner, buf, drawn);
+    let body = split_top(inner, 1).1;
+    if let Some(status) = status {
+        let (text, list) = split_top(body, status.height());
+        status.draw(text, buf);
+        draw_items(context, palette, list, buf, drawn);
+    } else if palette.is_sentence(context) {
+        let error = context.lab.and_then(|lab| lab.read_sentence(palette.input.value()).err());
+        let text = error.as_deref().unwrap_or("Enter carries this out.");
+        Canvas { buf, theme, area }.paragraph(body, StyleRole::Text, text);
+    } else {
+        draw_results(context, palette, body, buf, drawn);
+    }
+}
+
+/// Lays out the text beneath a typed setting. Returns `None` for any other text.
+fn setting_status<'a>(context: &Context<'a>, palette: &Palette, width: u16) -> Option<Prose<'a>> {
+    let entry = Entry::read(palette.input.value())?;
+    Some(setting_form::status(context.settings?, &entry, context.theme, width))
+}
+
+fn draw_input(
+    context: &Context<'_>,
+    palette: &Palette,
+    inner: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
     let theme = context.theme;
     put(buf, inner, 0, ":", theme.ink(StyleRole::Accent));
     let width = usize::from(inner.width) - 3;
@@ -282,33 +357,51 @@ pub(crate) fn draw(
     let line = Rect { x: inner.x + 2, width: inner.width - 2, ..inner };
     put(buf, line, 0, &typed, theme.ink(StyleRole::Text));
     if typed.is_empty() {
-        let hint = if context.front.scope() == Scope::Manual {
-            "type a sentence, such as: n2 times out"
-        } else {
-            "type a lesson, outage, scenario, term or action"
+        let hint = match context.settings {
+            _ if context.front.scope() == Scope::Manual => {
+                "type a sentence, such as: n2 times out, or a setting, such as: nodes=4"
+            }
+            Some(Ok(_)) => "type a lesson, outage, scenario, term, action or setting (name=value)",
+            _ => "type a lesson, outage, scenario, term or action",
         };
         let hint = clip(hint, width);
         put(buf, line, 0, &hint, theme.ink(StyleRole::Muted));
     }
     let cursor = palette.input.visual_cursor().saturating_sub(scroll).min(width) as u16;
     drawn.cursor = Some(Position::new(line.x + cursor, line.y));
-    let body = split_top(inner, 1).1;
-    if palette.is_sentence(context) {
-        let error = context.lab.and_then(|lab| lab.read_sentence(palette.input.value()).err());
-        let text = error.as_deref().unwrap_or("Enter carries this out.");
-        Canvas { buf, theme, area }.paragraph(body, StyleRole::Text, text);
-        return;
+}
+
+/// Draws the results that fit into `area`.
+fn draw_items(
+    context: &Context<'_>,
+    palette: &Palette,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) -> Viewport {
+    let window = Viewport::around(palette.selected, palette.found.len(), area.height.into());
+    for (row, place) in area.rows().zip(window.range()) {
+        draw_item(context, &palette.found[place], place == palette.selected, row, buf);
+        drawn.rows.push((row, place));
     }
+    window
+}
+
+/// Draws the results of a search, and the description of the selected one.
+fn draw_results(
+    context: &Context<'_>,
+    palette: &Palette,
+    body: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
+    let theme = context.theme;
     let Some(selected) = palette.found.get(palette.selected) else {
         return put(buf, body, 0, NO_MATCH, theme.ink(StyleRole::Muted));
     };
     let about = item_details(context, selected, body.width);
     let room = body.height.saturating_sub(about.height().max(DESCRIPTION_ROWS) + 1).max(1);
-    let window = Viewport::around(palette.selected, palette.found.len(), room.into());
-    for (row, place) in body.rows().zip(window.range()) {
-        draw_item(context, &palette.found[place], place == palette.selected, row, buf);
-        drawn.rows.push((row, place));
-    }
+    let window = draw_items(context, palette, split_top(body, room).0, buf, drawn);
     let (rule, below) = split_top(split_top(body, window.shown as u16).1, 1);
     put(buf, rule, 0, &"─".repeat(usize::from(rule.width)), theme.ink(StyleRole::Border));
     let hidden = window.hint();
@@ -331,6 +424,8 @@ fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, 
     let mut text = format!("{kind:<9} {}", item.lesson_title(context).unwrap_or(&item.name));
     if let Some(scenario) = item.scenario(context) {
         text = format!("{kind:<9} {}: {}", scenario.protocol, scenario.line);
+    } else if let Some(setting) = item.setting(context) {
+        text = format!("{text} = {}", setting.shown());
     } else if area.width >= SUMMARY_WIDTH_MIN {
         text = format!("{text:<48}  {}", summary(context, item));
     }
@@ -376,6 +471,9 @@ fn summary(context: &Context<'_>, item: &Item) -> String {
         return place.about;
     }
     let summary = match item.action {
+        _ if item.is_setting() => {
+            "Asks for a new value, and compares this run with the changed one."
+        }
         Action::Term(_) => item.term().map_or("", |term| &term.definition),
         Action::Listed(place) => {
             let listed = context.home_entries.get(place);

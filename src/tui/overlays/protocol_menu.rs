@@ -151,7 +151,7 @@ impl Screen for ProtocolMenu {
         } else {
             " Replace this run with … ──── it survives ───────────── it is defeated by "
         };
-        let rows = menu::draw(context.theme, (title, &self.items, self.selected), area, buf);
+        let rows = menu::draw(context.theme, (title, &self.items, self.selected), "", area, buf);
         *drawn = Drawn { rows, ..Drawn::default() };
         0
     }

@@ -56,7 +56,9 @@ pub(super) fn of(context: &Context<'_>) -> Vec<HelpSection> {
         Front::Slide(..) => {
             let all =
                 TALK_ACTIONS.iter().filter(|it| it.action != Action::Talk(TalkAction::Experiment));
-            vec![section(OWN, &all.map(|it| Offer::of(it.action, it.name)).collect::<Vec<_>>())]
+            let mut offers: Vec<Offer> = all.map(|key| Offer::of(key.action, key.name)).collect();
+            offers.push(Offer::of(Action::Compare, "what if"));
+            vec![section(OWN, &offers)]
         }
         Front::Lab(_) => context.lab_offers().iter().map(|it| section(it.0, &it.1)).collect(),
         Front::Exercise(lab, lesson) => {

@@ -37,7 +37,7 @@ const RUN_WIDTH_MIN: u16 = 38;
 const EXPLANATION_ROWS: u16 = 3;
 /// How far the comparison run must lag behind the main run before it is reported as catching up. A
 /// small lag is normal during playback.
-const CATCH_UP_LAG: Span = Span::secs(1);
+pub(in crate::tui) const CATCH_UP_LAG: Span = Span::secs(1);
 /// Minimum height at which a single run gets a headline in block letters.
 const BLOCK_LETTERS_MIN_HEIGHT: u16 = 11;
 /// Minimum height at which a single run gets a client status row.

@@ -1,6 +1,7 @@
 //! Chooses the key hints and status text shown with a run.
 
 use crate::faults::Target;
+use crate::sim::collections::Sort;
 use crate::tui::screen_context::front::Front;
 use crate::tui::widgets::key_row::KeyHint;
 
@@ -27,25 +28,29 @@ fn playback_status(lab: &Lab) -> String {
 
 /// Lists those of the lab's keys that matter now. The help has the others.
 fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
+    let works = |command: Command| command.unavailable_reason(context).is_none();
     if lab.judged_comparison().is_some() {
         let keys = [
             (Action::Run.into(), "play both on"),
+            (Command::OtherRun, "keep the other"),
             (Action::Compare.into(), "change"),
             (Action::Why.into(), "why"),
         ];
-        let hints =
-            keys.map(|(command, label)| key_hint(context.hints().names(command).take(1), label));
-        return hints.into_iter().flatten().collect();
+        let keys = keys.into_iter().filter(|(command, _)| works(*command));
+        let hint = |(command, label)| key_hint(context.hints().names(command).take(1), label);
+        return keys.filter_map(hint).collect();
     }
     let is_comparing = lab.other.is_some();
     let shows_levels = lab.picture == Picture::ServiceLevels;
-    let keys: [(bool, Command, &str); 10] = [
+    let keys: [(bool, Command, &str); 12] = [
+        (context.presenter.is_some() && !is_comparing, Action::Compare.into(), "what if"),
+        (is_comparing, Command::OtherRun, "keep the other"),
+        (is_comparing, Action::Compare.into(), "change"),
         (
             lab.other.as_ref().is_some_and(|it| it.twin.shared.parting.is_some()),
             Command::OPEN,
             "go to divergence",
         ),
-        (is_comparing, Action::Compare.into(), "change"),
         (matches!(lab.picture, Picture::SpaceTime(_)), Action::Picture.into(), "cluster"),
         (lab.watcher.is_some(), Action::Observe.into(), "next point of view"),
         (true, Action::ServiceLevels.into(), if shows_levels { "graph" } else { "service levels" }),
@@ -55,13 +60,19 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
         (true, Action::Why.into(), "why"),
         (lab.faults.is_empty(), Command::Manual, "manual"),
     ];
-    let works = |command: Command| command.unavailable_reason(context).is_none();
     let (arrows, label) = target_key_hint(context.keymap, &target(lab));
     let target = (arrows, context.theme.tell(label).into_owned());
     let keys = keys.into_iter().filter(|(matters, command, _)| *matters && works(*command));
     let hints =
         keys.filter_map(|(_, it, label)| key_hint(context.hints().names(it).take(1), label));
-    works(Action::Class('1').into()).then_some(target).into_iter().chain(hints).collect()
+    let target = works(Action::Class('1').into()).then_some(target);
+    let mut hints: Vec<KeyHint> = target.into_iter().chain(hints).collect();
+    // A talk's own keys take half of the row, and a paused run must still say how it goes on.
+    let run = context.hints().name(Action::Run);
+    if context.presenter.is_some() && !lab.running {
+        hints.order_by_key(|(key, _)| *key != run);
+    }
+    hints
 }
 
 fn target(lab: &Lab) -> Target {
@@ -71,7 +82,8 @@ fn target(lab: &Lab) -> Target {
 /// Returns the footer of the open run, or of the talk that shows it.
 pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
     if let Front::Slide(lab, show) = context.front {
-        return Footer::new(context, show.hints(lab, context.keymap), Vec::new());
+        let what_if = context.key_hints(&[Offer::of(Action::Compare, "what if")]);
+        return Footer::new(context, show.hints(lab, context.keymap), what_if);
     }
     let mut keys = if matches!(context.front, Front::Incident(_)) {
         let offers = context.offers();

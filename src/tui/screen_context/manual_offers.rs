@@ -8,7 +8,7 @@ use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::Offer;
 
 pub(crate) const NO_MESSAGE: &str =
-    "No message is in flight. Send a request, fire a timeout, or let it run.";
+    "No message is in flight. Send a request, fire a timeout, or start the clock.";
 
 /// Lists the offers of the footer's first row, which depend on what is waiting.
 fn first_row(lab: &Lab) -> Vec<Offer> {
@@ -52,8 +52,9 @@ fn navigation() -> Vec<Offer> {
     vec![
         Offer::new(&[Command::StepBack], "back", "Takes back the last action."),
         Offer::of(Command::BACK, "leave"),
-        Offer::new(&[Command::OpenLab], "lab", "Starts the clock again, and shows the lab."),
+        Offer::new(&[Command::Manual], "run", "Starts the clock again."),
         Offer::of(Action::Help, "help"),
+        Offer::of(Action::Compare, "what if"),
         Offer::of(Command::Glossary, "glossary"),
         Offer::new(
             &[Command::PALETTE],
@@ -67,15 +68,18 @@ fn navigation() -> Vec<Offer> {
 fn others(context: &Context<'_>) -> Vec<Offer> {
     let mut offers = vec![
         Offer::new(&[Action::Share.into()], "save", "Saves the run as a replay and as a script."),
-        Offer::new(&[Command::Manual], "let it run", "Starts the clock again."),
         Offer::of(Action::Why, "why"),
         Offer::of(Action::Heal, "heal"),
         Offer::of(Action::Details, "details"),
-        Offer::of(Action::Compare, "compare"),
         Offer::new(scroll_keys(context), "earlier messages", "Scrolls the sequence diagram."),
     ];
     offers.extend(context.presenter.is_none().then(|| Offer::of(Action::Again, "restart")));
     offers.push(Offer::of(Command::ChangeProtocol, "protocol"));
+    offers.push(Offer::new(
+        &[Command::OpenLab],
+        "lab",
+        "Starts the clock again, and shows the lab.",
+    ));
     offers
 }
 

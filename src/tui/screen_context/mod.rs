@@ -19,6 +19,7 @@ use crate::causes::Chain;
 pub use crate::compat::modules::tui_screen::*;
 use crate::tui::input::keymap::{Hints, Keymap};
 use crate::tui::lab::Lab;
+use crate::tui::overlays::setting_form::SettingForm;
 use crate::tui::screen_context::front::Front;
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::views::view_inputs::{PlaybackState, RunView, ViewOptions};
@@ -93,6 +94,8 @@ pub(crate) struct Context<'a> {
     pub presenter: Option<&'a Presenter>,
     /// The lessons, scenarios and saved runs that can be opened.
     pub home_entries: &'a [HomeEntry],
+    /// The settings that the open search can change, or why there are none.
+    pub settings: Option<&'a Result<SettingForm, &'static str>>,
     /// The message currently shown to the user.
     pub toast: Option<&'a str>,
     pub options: &'a Options,

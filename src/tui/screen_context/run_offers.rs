@@ -38,7 +38,7 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
         Page::ExternalAccount | Page::Sources => vec![arrows("scroll", "Scrolls the page.")],
         Page::Cascade | Page::Chart | Page::Summary => {
             let (has_steps, is_over) = incident::progress(player, lab);
-            let compare = one(Action::Compare, "compare", "Compares the outage with a what-if.");
+            let compare = one(Action::Compare, "what if", "Compares the outage with a what-if.");
             let retold = one(Action::Observe, "other account", "Shows a second account of it.");
             let goes_on = lab.is_telling_story() && player.page != Page::Summary;
             let offers = [

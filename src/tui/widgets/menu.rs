@@ -2,16 +2,18 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
 
 use super::drawing::{draw_centred_box, put};
 use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
 use crate::tui::widgets::scroll::Viewport;
 
-/// Draws the menu, and returns the area and index of each visible item.
+/// Draws the menu with a `note` on its lower border, and returns the area and index of each visible item.
 pub(crate) fn draw(
     theme: &Theme,
     (title, items, selected): (&str, &[String], usize),
+    note: &str,
     area: Rect,
     buf: &mut Buffer,
 ) -> Vec<(Rect, usize)> {
@@ -27,5 +29,9 @@ pub(crate) fn draw(
         rows.push((Rect { y: inner.y + row, height: 1, ..inner }, place));
     }
     put(buf, inner, window.shown as u16, &window.hint(), theme.ink(StyleRole::Muted));
+    let border = Rect { y: inner.bottom(), height: 1, ..inner };
+    if note.width() <= inner.width.into() {
+        put(buf, border, 0, note, theme.ink(StyleRole::Accent));
+    }
     rows
 }

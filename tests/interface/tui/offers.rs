@@ -216,6 +216,19 @@ fn other_run(state: &State) -> Option<&Session> {
     Some(&state.lab.as_ref()?.other.as_ref()?.twin.session)
 }
 
+/// Answers a number's row with its present value plus one in the last digit.
+fn give_another_value(state: &mut State, present: &str) {
+    let value = match present.rfind(|c: char| c.is_ascii_digit()) {
+        Some(last) => {
+            let digit = present[last..=last].parse::<u8>().expect("a digit") % 9 + 1;
+            format!("{}{digit}{}", &present[..last], &present[last + 1..])
+        }
+        None => "4".to_owned(),
+    };
+    app::input(state, Event::Paste(value));
+    play(state, "enter");
+}
+
 #[test]
 #[ignore = "slow"]
 fn every_comparison_opens_and_runs() {
@@ -223,6 +236,9 @@ fn every_comparison_opens_and_runs() {
         for (row, name) in comparisons(&mut visit(what, keys)).iter().enumerate() {
             let mut state = visit(what, keys);
             play(&mut state, &format!("= {} enter", "down ".repeat(row)));
+            if let Some((_, present)) = name.split_once("(now ") {
+                give_another_value(&mut state, present.trim_end_matches(')'));
+            }
             if state.lab.as_ref().is_some_and(|it| !it.running) {
                 press(&mut state, "space");
             }

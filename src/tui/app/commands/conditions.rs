@@ -58,7 +58,15 @@ pub(super) fn outside_lessons(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn unlocked(context: &Context<'_>) -> Result<(), Text> {
-    lesson(context).and_then(LessonController::locked).map_or(in_lab(context), Err)
+    let locked = lesson(context).and_then(LessonController::locked);
+    // A command would have to wait for the other run, and the screen with it.
+    locked.or(run(context)?.comparison_delay()).map_or(Ok(()), Err)
+}
+
+pub(super) fn may_go_on_in_other_run(context: &Context<'_>) -> Result<(), Text> {
+    let lab = run(context)?;
+    require(lab.leading_lesson().is_none(), "This does not work in a task. Open the lab first.")?;
+    lab.continuation_refusal().map_or(Ok(()), Err)
 }
 
 pub(super) fn answered(context: &Context<'_>) -> Result<(), Text> {

@@ -3,14 +3,13 @@
 use crate::faults;
 use crate::lab::Replay;
 use crate::lessons::glossary;
-use crate::tui::app::controllers::{navigate_talk, open_home_selection};
+use crate::tui::app::controllers::{navigate_talk, open_home_selection, palette_keys};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::overlays::modal_prompts::Prompt;
-use crate::tui::overlays::palette::Palette;
 use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::startup_options::Shared;
 use crate::tui::widgets::theme::THEMES;
@@ -67,7 +66,7 @@ pub(super) fn search(state: &mut State, command: Command) {
             }
         }
         Command::Action(Action::Themed(place)) => state.take_theme(THEMES[place % THEMES.len()].0),
-        _ => state.cover(Overlay::Palette(Palette::new(state))),
+        _ => palette_keys::open(state, ""),
     }
 }
 
@@ -75,11 +74,6 @@ pub(super) fn control_talk(state: &mut State, command: Command) {
     if let Command::Action(Action::Talk(action)) = command {
         navigate_talk::perform(state, action);
     }
-}
-
-pub(super) fn list_comparisons(state: &mut State) {
-    let items = state.lab.as_deref().map(Lab::comparisons).unwrap_or_default();
-    state.ask(Prompt::Other { items, selected: 0 });
 }
 
 pub(super) fn list_branches(state: &mut State) {

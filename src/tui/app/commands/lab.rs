@@ -2,13 +2,14 @@
 
 use super::conditions::{
     answered, has_begun, has_branches, has_fault, has_findings, has_fix, has_moments, has_one_run,
-    has_selection, has_service_levels, has_target, in_lab, is_built_in, is_home, may_run,
-    may_skip_ahead, may_step, may_stop_clock, outside_lessons, require, run, unlocked,
+    has_selection, has_service_levels, has_target, in_lab, is_built_in, is_home,
+    may_go_on_in_other_run, may_run, may_skip_ahead, may_step, may_stop_clock, outside_lessons,
+    require, run, unlocked,
 };
 use super::{Definition, Keys, Text, define, effects};
 use crate::lab::Seek;
 use crate::tui::app::controllers::{
-    common_keys, manual, open_explanation, open_full_screen_pages as boards, prompt_keys,
+    common_keys, manual, open_explanation, open_full_screen_pages as boards, prompt_keys, what_if,
 };
 use crate::tui::app::mouse_and_arrows::move_selection;
 use crate::tui::app::scrolling::scroll_run;
@@ -92,7 +93,11 @@ pub(crate) static LAB: &[Definition] = &[
     define(Of(Action::Compare), "compare", "compare", &["="],
         "Shows a second run side by side, without a fault or with one setting changed.")
         .group(Looking).on(LAB_AND_MANUAL).help(FAULTS, "compare").when(&[answered, has_one_run])
-        .does(effects::list_comparisons),
+        .does(what_if::open_menu),
+    define(Command::OtherRun, "other-run", "go on in the other run", &["O"],
+        "Leaves a comparison for its changed run, which can then be played, saved and compared.")
+        .help(RUN, "go on in the other run").when(&[may_go_on_in_other_run])
+        .does(what_if::continue_in_other_run),
     define(Of(Action::Previous), "previous", "previous event", &[","],
         "Steps back to the previous event that matters.")
         .group(Time).on(LAB_AND_MANUAL).help(TIME, "step").when(&[has_begun])
@@ -242,7 +247,7 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Looking).on(&[Lab, Taxonomy, Table]).global()
         .does(|state| boards::show(state, Action::Remedies)),
     define(Of(Action::Palette), "palette", "search", &[":", "/", "ctrl-p"],
-        "Finds any lesson, outage, scenario, term or action.")
+        "Finds any lesson, outage, scenario, term or action, or changes a setting: nodes=4.")
         .on(EVERY_SCREEN).global().takes(effects::search),
     define(Of(Action::Home), "home", "home screen", &["H"],
         "Goes to the home screen. The run stays open.")

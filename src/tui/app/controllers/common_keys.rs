@@ -1,6 +1,6 @@
 //! Carries out the common commands whose effect depends on the screen in front.
 
-use super::{drive_lesson, navigate_talk, open_explanation, open_home_selection};
+use super::{drive_lesson, navigate_talk, open_explanation, open_home_selection, what_if};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::Board;
 use crate::tui::input::action::{Action, TalkAction};
@@ -101,6 +101,8 @@ fn leave_run(state: &mut State) {
         navigate_talk::resume(state);
     } else if state.lab.as_ref().is_some_and(|lab| lab.incident.is_parked()) {
         return_to_incident(state);
+    } else if state.lab.as_ref().is_some_and(|lab| lab.has_earlier()) {
+        what_if::return_to_earlier_run(state);
     } else if state.app().top().is_some() {
         state.discard_run(State::reveal_screen);
     } else {

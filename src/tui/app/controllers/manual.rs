@@ -56,7 +56,12 @@ pub(crate) fn open_moment(state: &mut State) {
 /// Returns whether manual mode has dealt with the command.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     if let Some(reason) = state.lab.as_ref().and_then(|lab| manual_offers::refusal(lab, command)) {
-        state.say(reason);
+        let key = state.context().hints().name(Command::Manual);
+        state.say(if command == Action::Run.into() && !key.is_empty() {
+            format!("No message is in flight. Send a request, fire a timeout, or press {key} to let it run.")
+        } else {
+            reason.to_owned()
+        });
         return true;
     }
     if let Some(place) =

@@ -25,3 +25,4 @@ mod path_tests;
 pub(crate) mod prompt_keys;
 pub(crate) mod run_spaced_review;
 mod talk_keys;
+pub(crate) mod what_if;

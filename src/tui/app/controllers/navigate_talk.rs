@@ -12,6 +12,7 @@ use crate::tui::lab::PlaybackBounds;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::OpenScreen;
+use crate::tui::screen_context::front::Front;
 use crate::tui::talk::presenter::TalkMode;
 
 /// Performs a presenter action, such as going to the talk's next step. While the screen is blanked,
@@ -50,7 +51,20 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
             if let Some(cue) = state.lab.as_mut().and_then(|lab| lab.cue.as_mut()) {
                 cue.until = None;
             }
+            name_key_that_runs(state);
         }
+    }
+}
+
+fn name_key_that_runs(state: &mut State) {
+    let command = match state.front() {
+        Front::Manual(_) => Command::Manual,
+        Front::Lab(lab) | Front::Incident(lab) if !lab.running => Action::Run.into(),
+        _ => return,
+    };
+    let key = state.context().hints().name(command);
+    if !key.is_empty() {
+        state.say(format!("The clock is stopped. Press {key} to start it."));
     }
 }
 
@@ -66,6 +80,8 @@ pub(crate) fn experiment_with(state: &mut State, command: Command) {
         && state.show.as_ref().is_some_and(|it| it.deck.is_some())
     {
         perform(state, TalkAction::Experiment);
+        // The speaker knows what to do next.
+        state.toast = None;
     }
 }
 

@@ -1,16 +1,27 @@
 //! Passes keys to the search palette and runs the chosen action.
 
+use tui_input::Input;
+
+use super::what_if;
 use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::Key;
 use crate::tui::overlays::palette;
 use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, PaletteRequest};
+use crate::tui::overlays::setting_form::Entry;
 
 /// Closes the search palette and performs the action of its result at index `place`.
 pub(crate) fn choose(state: &mut State, place: usize) {
     let Some(Overlay::Palette(palette)) = &state.over else { return };
+    let text = palette.input.value().to_owned();
+    let entry = Entry::read(&text);
+    if let Some(entry) = entry.filter(Entry::has_value) {
+        return what_if::submit(state, &entry);
+    }
+    if entry.is_some() || palette.found.get(place).is_some_and(Item::is_setting) {
+        return complete(state, place);
+    }
     if palette.is_sentence(&state.context()) {
-        let text = palette.input.value().to_owned();
         // A wrong sentence stays, with its error beneath it.
         if state.lab.as_ref().is_some_and(|lab| lab.read_sentence(&text).is_ok()) {
             state.over = None;
@@ -31,6 +42,51 @@ pub(crate) fn choose(state: &mut State, place: usize) {
     // A full-screen page takes the command. A prompt is abandoned for it.
     state.over.take_if(|overlay| !matches!(overlay, Overlay::Board(_)));
     app::perform(state, command);
+}
+
+/// Opens the search with some text in it.
+pub(crate) fn open(state: &mut State, text: &str) {
+    state.app_mut().settings = Some(what_if::form(state));
+    let input = Input::from(text);
+    state.cover(Overlay::Palette(Palette { input, found: Vec::new(), selected: 0 }));
+    update(state);
+}
+
+/// Completes the name of the first setting from index `place` on.
+fn complete(state: &mut State, place: usize) {
+    let Some(Overlay::Palette(palette)) = &mut state.over else { return };
+    let Some(item) = palette.found.iter().skip(place).find(|item| item.is_setting()) else {
+        return;
+    };
+    let text = match Entry::read(palette.input.value()) {
+        Some(entry) => entry.completed(&item.name),
+        None => format!("{}=", item.name),
+    };
+    palette.input = Input::from(text);
+    update(state);
+}
+
+/// Lists the results for the search's text.
+fn update(state: &mut State) {
+    let Some(Overlay::Palette(palette)) = &state.over else { return };
+    let text = palette.input.value().to_owned();
+    let found = match Entry::read(&text) {
+        None => find(state, &text),
+        Some(entry) => {
+            // Another program may have opened the search.
+            if state.app().settings.is_none() {
+                state.app_mut().settings = Some(what_if::form(state));
+            }
+            match &mut state.app_mut().settings {
+                Some(Ok(form)) => form.update(&entry).into_iter().map(Item::of_setting).collect(),
+                _ => Vec::new(),
+            }
+        }
+    };
+    if let Some(Overlay::Palette(palette)) = &mut state.over {
+        palette.found = found;
+        palette.selected = 0;
+    }
 }
 
 impl Palette {
@@ -58,11 +114,10 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
         PaletteRequest::Nothing => {}
         PaletteRequest::Close => state.close_overlay(),
         PaletteRequest::Choose(index) => choose(state, index),
-        PaletteRequest::Search(query) => {
-            let found = find(state, &query);
-            if let Some(Overlay::Palette(palette)) = &mut state.over {
-                (palette.found, palette.selected) = (found, 0);
-            }
+        PaletteRequest::Complete => {
+            let place = palette.selected;
+            complete(state, place);
         }
+        PaletteRequest::Search => update(state),
     }
 }

@@ -3,13 +3,14 @@
 use crate::lessons::progress::REASON_CHARS_MAX;
 use crate::sim::{Instant, Span};
 use crate::tui::app;
-use crate::tui::app::controllers;
+use crate::tui::app::controllers::{self, what_if};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::startup_options::Start;
+use crate::tui::widgets::scroll::{self, PAGE_ROWS};
 
 /// Maximum length of a prompt's text, in characters. The longest input is a learner's justification
 /// of an answer.
@@ -23,10 +24,15 @@ fn handle_list_command(state: &mut State, command: Option<Command>) {
         Prompt::Other { items, selected } => (items.len(), selected),
         _ => return,
     };
+    let last = count.saturating_sub(1);
     match command {
         Some(Command::BACK | Command::StepBack) => state.over = None,
         Some(Command::UP) => *selected = selected.saturating_sub(1),
-        Some(Command::DOWN) => *selected = (*selected + 1).min(count.max(1) - 1),
+        Some(Command::DOWN) => *selected = (*selected + 1).min(last),
+        Some(Command::PAGE_UP) => *selected = scroll::by(*selected, -PAGE_ROWS, last),
+        Some(Command::PAGE_DOWN) => *selected = scroll::by(*selected, PAGE_ROWS, last),
+        Some(Command::Action(Action::Beginning)) => *selected = 0,
+        Some(Command::Action(Action::Frontier)) => *selected = last,
         Some(Command::OPEN) => {
             let place = *selected;
             choose(state, place);
@@ -42,14 +48,7 @@ fn handle_list_command(state: &mut State, command: Option<Command>) {
 pub(crate) fn choose(state: &mut State, place: usize) {
     match state.over.take() {
         Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, place),
-        Some(Overlay::Prompt(Prompt::Other { items, .. })) => {
-            let Some(lab) = &mut state.lab else { return };
-            match items.get(place).and_then(|item| lab.open_comparison(item)) {
-                // The slide comes back unchanged, so nothing is lost if its run goes on.
-                Some(()) => lab.running |= state.show.is_some() && lab.is_stopped(),
-                None => state.say("That comparison is no longer available."),
-            }
-        }
+        Some(Overlay::Prompt(Prompt::Other { items, .. })) => what_if::choose(state, items, place),
         Some(Overlay::Prompt(Prompt::Variant(digit))) => {
             if let Some((_, variant)) = action::menu_variants(digit, state.scenario()).nth(place) {
                 app::update(state, Action::Inject(digit, variant.letter));
@@ -134,7 +133,7 @@ fn submit(state: &mut State, asked: Ask, answer: &str) {
         Ask::Time if state.lab.as_ref().is_some_and(|lab| lab.incident.shown().is_some()) => {
             state.shown_lab().map_or(Ok(()), |lab| crate::tui::incident::go_to(lab, answer))
         }
-        Ask::Time => Span::parse(answer).map(|span| {
+        Ask::Time => parse_time(answer).map(|span| {
             if let Some(lab) = state.shown_lab() {
                 lab.go_to(Instant(span.0));
             }
@@ -155,10 +154,20 @@ fn submit(state: &mut State, asked: Ask, answer: &str) {
     }
 }
 
+/// Reads a time. One without a unit is in seconds, as the clock shows it.
+fn parse_time(typed: &str) -> Result<Span, String> {
+    let is_bare = typed.ends_with(|last: char| last.is_ascii_digit());
+    match Span::parse(&format!("{typed}s")) {
+        Ok(time) if is_bare => Ok(time),
+        _ => Span::parse(typed),
+    }
+}
+
 /// Restarts the open run with `seed`, or with its current seed if `None`.
 pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
     let Some(lab) = &state.lab else { return };
-    let (scenario, name) = (lab.session().scenario().clone(), lab.name.clone());
+    let scenario = lab.scenario_for_restart().clone();
+    let name = lab.name.clone();
     let seed = seed.unwrap_or(lab.session().seed());
     let tried = lab.classes_to_carry_over();
     let (was_manual, shows_stage) = (lab.is_stopped(), lab.manual.shows_stage);

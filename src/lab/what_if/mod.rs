@@ -1,0 +1,8 @@
+//! What can be changed about an open run: its settings, the few numbers that matter most, and the
+//! mechanisms that concern its faults.
+
+pub(crate) mod numbers;
+pub(crate) mod relevance;
+pub(crate) mod settings;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,118 @@
+//! Opens a comparison from the menu or from a typed setting, and goes on in its other run.
+
+use super::{navigate_talk, open_explanation, palette_keys};
+use crate::causes::RunVariant;
+use crate::tui::app::state::{Overlay, State};
+use crate::tui::input::action::Action;
+use crate::tui::input::command::Command;
+use crate::tui::lab::Lab;
+use crate::tui::lab::comparison_menu::unfinished_setting;
+use crate::tui::overlays::modal_prompts::Prompt;
+use crate::tui::overlays::setting_form::{Entry, SettingForm};
+use crate::tui::screen_context::front::Front;
+
+const GONE: &str = "That comparison is no longer available.";
+
+pub(crate) fn open_menu(state: &mut State) {
+    let rows = state.lab.as_deref().map(Lab::comparisons).unwrap_or_default();
+    let (groups, items) = rows.into_iter().unzip();
+    state.app_mut().comparison_groups = groups;
+    state.ask(Prompt::Other { items, selected: 0 });
+}
+
+/// Opens the comparison in a row of the menu, or asks for the value of its number.
+pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, place: usize) {
+    if let Some(setting) = items.get(place).and_then(unfinished_setting).map(str::to_owned) {
+        // The menu returns if the user gives no value.
+        state.ask(Prompt::Other { items, selected: place });
+        return palette_keys::open(state, &setting);
+    }
+    let Some(lab) = &mut state.lab else { return };
+    match items.get(place).and_then(|item| lab.open_comparison(item)) {
+        // The slide comes back unchanged, so nothing is lost if its run goes on.
+        Some(()) => lab.running |= state.show.is_some() && lab.is_stopped(),
+        None => state.say(GONE),
+    }
+}
+
+/// Reads the settings of the run in front, or says why there are none to change.
+pub(super) fn form(state: &State) -> Result<SettingForm, &'static str> {
+    let lab = match state.front() {
+        Front::Home | Front::Board(_) | Front::Screen(_) => {
+            return Err("A setting changes a run. Open the lab first.");
+        }
+        Front::Exercise(lab, _) if lab.incident.shown().is_some() => {
+            return Err("This would give the answers away. Open the lab first.");
+        }
+        Front::Exercise(lab, _)
+        | Front::Explanation(lab)
+        | Front::Incident(lab)
+        | Front::Lab(lab)
+        | Front::Manual(lab)
+        | Front::Slide(lab, _) => lab,
+    };
+    match Command::from(Action::Compare).unavailable_reason(&state.context()) {
+        Some(reason) => Err(reason),
+        None => Ok(SettingForm::of(
+            lab.session(),
+            lab.incident.shown().is_some() || lab.incident.is_parked(),
+        )),
+    }
+}
+
+/// Compares the run with the typed settings. Wrong ones stay in the search, above their reason.
+pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
+    let is_valid =
+        |form: &mut Result<SettingForm, _>| form.as_ref().is_ok_and(SettingForm::is_valid);
+    let Some(Ok(form)) = state.app_mut().settings.take_if(is_valid) else { return };
+    state.close_overlay();
+    if matches!(state.over, Some(Overlay::Why)) {
+        open_explanation::close(state);
+    }
+    state.over = None;
+    navigate_talk::experiment_with(state, Action::Compare.into());
+    let Some(lab) = &mut state.lab else { return };
+    if let Some(changed) = lab.changed_incident(&form.settings, entry.all) {
+        return open_changed_run(state, changed, "This run has your settings.");
+    }
+    match lab.compare_settings(&form.settings, entry.all) {
+        // Only playing a script shows whether its lines still fit.
+        Some(()) => {
+            lab.running |= lab.is_stopped() && (state.show.is_some() || lab.follows_script());
+        }
+        None => state.say(GONE),
+    }
+}
+
+/// Replaces the open run with the other run of its comparison.
+pub(crate) fn continue_in_other_run(state: &mut State) {
+    if let Some((lab, name)) = state.lab.as_deref().and_then(Lab::continuation) {
+        open_changed_run(state, lab, &format!("This is now the run {name}."));
+    }
+}
+
+fn open_changed_run(state: &mut State, changed: Lab, message: &str) {
+    let earlier = state.lab.take();
+    state.open_run(changed);
+    // In a talk, the way back leads to the slide.
+    let (Some(lab), Some(earlier), None) = (&mut state.lab, earlier, &state.show) else {
+        return state.say(message);
+    };
+    lab.keep_earlier(earlier);
+    let back = state.keymap.key(Action::Back);
+    state.say(format!("{message} {back} returns to the earlier one."));
+}
+
+/// Returns to the run that the open one was changed from. Asks first if that would lose anything.
+pub(super) fn return_to_earlier_run(state: &mut State) {
+    let go_back = |state: &mut State| {
+        state.lab = state.lab.as_deref_mut().and_then(Lab::take_earlier);
+        state.after_run_changed();
+        state.say("This is the run from before the change.");
+    };
+    if state.lab.as_deref().is_some_and(Lab::has_unsaved_actions) {
+        state.discard_run(go_back);
+    } else {
+        go_back(state);
+    }
+}

@@ -1,0 +1,186 @@
+//! The run with other settings: opening it as a comparison, and going on in it.
+
+use super::Lab;
+use super::incident_player::SeekTarget;
+use crate::causes::RunVariant;
+use crate::lab::scenario::overrides;
+use crate::lab::scenario::script::validate;
+use crate::lab::session::scenario_variant::{as_written, retitled};
+use crate::lab::what_if::settings::{Settings, outage_time};
+use crate::lab::{Change, Scenario};
+use crate::sim::Span;
+use crate::sim::kernel::director::{Clock, Director};
+use crate::sim::script::Sentence;
+use crate::tui::widgets::styled_row::capitalised;
+
+/// Where a run comes from, if it is a changed copy of another.
+#[derive(Debug, Default)]
+pub(super) struct Lineage {
+    /// The run that Esc returns to.
+    pub earlier: Option<Box<Lab>>,
+    /// The scenario for a restart. The run's own has the user's earlier commands scheduled in it.
+    scenario: Option<Box<Scenario>>,
+}
+
+/// Typed settings under their full names, with the old values and with the new.
+struct Description {
+    /// The names for the unchanged run, longest first. Empty if an old value is unknown.
+    before: Vec<String>,
+    after: String,
+}
+
+impl Description {
+    fn of(settings: &Settings, text: &str) -> Description {
+        let mut after = Vec::new();
+        let mut before = Vec::new();
+        let mut values = Vec::new();
+        for (path, value) in overrides::settings(text).flat_map(overrides::parts) {
+            let present = settings.find(path);
+            after.push(format!("{} = {value}", present.as_ref().map_or(path, |own| &own.name)));
+            if let Some(present) = present {
+                before.push(format!("{} = {}", present.name, present.shown()));
+                values.push(present.shown().to_owned());
+            }
+        }
+        let forms = vec![
+            format!("this run, with {}", before.join(", ")),
+            format!("this run ({})", values.join(", ")),
+        ];
+        let is_known = before.len() == after.len();
+        Description { before: if is_known { forms } else { Vec::new() }, after: after.join(", ") }
+    }
+}
+
+impl Lab {
+    /// Compares the run with one that has the comma-separated settings in `text`.
+    pub(crate) fn compare_settings(&mut self, settings: &Settings, text: &str) -> Option<()> {
+        let Description { before, after } = Description::of(settings, text);
+        let change = Change::Setting(text.to_owned());
+        self.open_comparison(&RunVariant::Named(format!("with {after}"), change))?;
+        self.compared.own_names = before;
+        self.details = false;
+        Some(())
+    }
+
+    /// Returns the incident with other settings. Its own screen compares it with the baseline.
+    pub(crate) fn changed_incident(&self, settings: &Settings, text: &str) -> Option<Lab> {
+        let incident = self.incident.shown()?.incident;
+        let change = Change::Setting(text.to_owned());
+        let session = change.start(&as_written(&self.session), None, self.session.seed())?;
+        let mut lab = Lab::new(session, self.name.clone());
+        lab.show_as_incident(incident);
+        let player = lab.incident.shown_mut()?;
+        let mut description = Description::of(settings, text).after;
+        if let Ok((_, value)) = overrides::parts(text)
+            && let Some(real) = outage_time(value)
+        {
+            description = format!("{description} ({real} of the outage)");
+        }
+        player.typed_settings = Some(description);
+        player.pending_seek = Some(SeekTarget::Opening);
+        Some(lab)
+    }
+
+    /// Returns why the user cannot act on the other run yet.
+    pub(crate) fn comparison_delay(&self) -> Option<&'static str> {
+        let is_late = self.other.is_some() && self.compared.is_catching_up;
+        is_late.then_some("The other run is still catching up. Wait for it, or leave it.")
+    }
+
+    /// Returns why the user cannot go on in the other run.
+    pub(crate) fn continuation_refusal(&self) -> Option<&'static str> {
+        if self.other.is_none() {
+            Some("There is no other run. Open a comparison first.")
+        } else if self.compared.change.is_none() {
+            Some("To go on without a fault, rewind to before it, or heal it.")
+        } else {
+            self.comparison_delay()
+        }
+    }
+
+    /// Returns the other run of the comparison as a run of its own, and its description.
+    pub(crate) fn continuation(&self) -> Option<(Lab, String)> {
+        let other = self.other.as_ref()?;
+        let change = self.compared.change.as_ref()?;
+        let mut session = other.twin.session.clone();
+        session.advance_to(self.session.clock(), u64::MAX);
+        let mut lab = Lab::new(session, self.name.clone());
+        lab.running = self.running;
+        lab.lineage.scenario =
+            change.apply(self.scenario_for_restart()).map(retitled).map(Box::new);
+        Some((lab, other.name.clone()))
+    }
+
+    /// Keeps the run that this one has replaced.
+    pub(crate) fn keep_earlier(&mut self, mut earlier: Box<Lab>) {
+        self.earlier_classes = earlier.injected_classes();
+        earlier.close_comparison();
+        earlier.running = false;
+        self.lineage.earlier = Some(earlier);
+    }
+
+    pub(crate) const fn has_earlier(&self) -> bool {
+        self.lineage.earlier.is_some()
+    }
+
+    pub(crate) const fn take_earlier(&mut self) -> Option<Box<Lab>> {
+        self.lineage.earlier.take()
+    }
+
+    pub(crate) fn scenario_for_restart(&self) -> &Scenario {
+        self.lineage.scenario.as_deref().unwrap_or(self.session.scenario())
+    }
+
+    /// Says how a script keeps the comparison from showing what the change does.
+    pub(super) fn script_warning(&self) -> Option<String> {
+        self.failed_line().or_else(|| self.forced_timeout())
+    }
+
+    /// Names a timeout that a script fires after a fault, if the protocol's timers were changed.
+    fn forced_timeout(&self) -> Option<String> {
+        let Change::Setting(text) = self.compared.change.as_ref()? else { return None };
+        let other = self.other.as_ref()?.twin.session.scenario();
+        let mut settings = overrides::settings(text).flat_map(overrides::parts);
+        let has_duration =
+            settings.any(|(_, value)| value.split("..").all(|end| Span::parse(end).is_ok()));
+        if !has_duration || other.protocol == self.session.scenario().protocol {
+            return None;
+        }
+        let injected = self.session.fault_history(self.faults.first()?.0.id).injected;
+        let (cue, _) = self.session.director()?.begun.iter().find(|(cue, record)| {
+            *record > injected
+                && matches!(cue.sentence, Sentence::Fire { who, .. } if who.is_node())
+        })?;
+        Some(format!(
+            "The script forces \"{}\" in both runs, however long the timer is. To test the timer, \
+             start before that and inject the fault yourself.",
+            cue.sentence
+        ))
+    }
+
+    /// Names the first line of a script that acts in this run, but not in the changed one.
+    fn failed_line(&self) -> Option<String> {
+        self.compared.change.as_ref()?;
+        let other = &self.other.as_ref()?.twin.session;
+        let director = other.director()?;
+        let mut misses = director.misses.clone();
+        // A rule may still get its message while others are in flight.
+        if director.is_quiet() || director.clock == Clock::Running {
+            misses = director.idle_lines().collect();
+        }
+        let own = self.session.director().map(idle_sentences).unwrap_or_default();
+        misses
+            .retain(|(line, _)| sentence(director, *line).is_some_and(|said| !own.contains(&said)));
+        let (index, miss) = misses.into_iter().min_by_key(|(line, _)| *line)?;
+        let title = capitalised(&other.scenario().script().nth(index)?.title(index));
+        Some(format!("{title} fails in the other run: {}.", validate::describe(&miss).message))
+    }
+}
+
+fn sentence(director: &Director, line: usize) -> Option<&Sentence> {
+    director.begun.iter().find(|(cue, _)| cue.line == line).map(|(cue, _)| &cue.sentence)
+}
+
+fn idle_sentences(director: &Director) -> Vec<&Sentence> {
+    director.idle_lines().filter_map(|(line, _)| sentence(director, line)).collect()
+}

@@ -1,0 +1,139 @@
+//! The rows of the menu of comparisons, with those that matter for this run first.
+
+use super::Lab;
+use super::comparison::variant_of;
+use crate::causes::RunVariant;
+use crate::lab::Change;
+use crate::lab::assessment::{AssessedFault, Assessment};
+use crate::lab::walkthrough::Measure;
+use crate::lab::what_if::relevance::{self, Prerequisite};
+use crate::lab::what_if::{numbers, settings::Settings};
+use crate::mechanisms::{SafetyRole, safety_role};
+use crate::sim::collections::Sort;
+
+/// The most faults whose defences and strengths are listed.
+const FAULTS_MAX: usize = 3;
+
+/// The headings of the menu, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Group {
+    WhatIf,
+    Defences,
+    Numbers,
+    Faults,
+    Settings,
+    Protocols,
+    Mechanisms,
+    /// Mechanisms that need a fault which the run does not have.
+    Unused,
+}
+
+impl Group {
+    pub const fn heading(self) -> &'static str {
+        match self {
+            Group::WhatIf => "WHAT IF",
+            Group::Defences => "DEFENCES",
+            Group::Numbers => "NUMBERS",
+            Group::Faults => "FAULTS",
+            Group::Settings => "SETTINGS",
+            Group::Protocols => "PROTOCOLS",
+            Group::Mechanisms => "MECHANISMS",
+            Group::Unused => "UNUSED",
+        }
+    }
+
+    /// Returns the heading of a comparison that has no special meaning for the run.
+    pub const fn of(variant: &RunVariant) -> Group {
+        match variant {
+            RunVariant::Without(..) => Group::Faults,
+            RunVariant::Named(..) => Group::WhatIf,
+            RunVariant::With(Change::Switch { .. }) => Group::Mechanisms,
+            RunVariant::With(Change::Algorithm(_)) => Group::Protocols,
+            RunVariant::With(_) => Group::Settings,
+        }
+    }
+}
+
+/// Returns the start of a setting, such as `nodes=`, if the row still needs the user's value.
+/// `RunVariant` is released, and cannot get a variant for that.
+pub(crate) fn unfinished_setting(variant: &RunVariant) -> Option<&str> {
+    match variant {
+        RunVariant::Named(_, Change::Setting(text)) if text.ends_with('=') => Some(text),
+        _ => None,
+    }
+}
+
+/// Lists the active faults, newest first, or else the last one that was healed.
+fn faults_in_question<'a>(run: &'a Assessment<'_>) -> Vec<&'a AssessedFault> {
+    let active = run.faults.iter().rev().filter(|fault| fault.healed.is_none());
+    let active: Vec<&AssessedFault> = active.take(FAULTS_MAX).collect();
+    if active.is_empty() { run.faults.last().into_iter().collect() } else { active }
+}
+
+impl Lab {
+    /// Lists what the run can be compared with. A suggested comparison comes first.
+    pub(crate) fn comparisons(&self) -> Vec<(Group, RunVariant)> {
+        let run = Assessment::with_scene(&self.session, &self.scene);
+        let faults = faults_in_question(&run);
+        let suggestion = self.suggested_comparison(&run);
+        let mut rows = Vec::from_iter(suggestion.map(|own| (Group::WhatIf, variant_of(own))));
+        if suggestion.is_none_or(|own| own.measure != Some(Measure::Alarm))
+            && let Some(change) = faults
+                .iter()
+                .find_map(|fault| relevance::deep_health_check(fault, self.session.scenario()))
+        {
+            let name = "with a deep health check".to_owned();
+            rows.push((Group::Defences, RunVariant::Named(name, change)));
+        }
+        let settings = Settings::of(&self.session);
+        for number in numbers::main(&self.session, &faults) {
+            // A fault from a script's line has no settings.
+            let Some(present) = settings.named(&number.path) else { continue };
+            let name = format!("with another {} (now {})", number.title, present.shown());
+            let change = Change::Setting(format!("{}=", number.path));
+            rows.push((Group::Numbers, RunVariant::Named(name, change)));
+        }
+        for variant in RunVariant::all(&self.session, &self.asked) {
+            if suggestion.is_none_or(|own| variant != RunVariant::With(own.change())) {
+                rows.push(self.place_comparison(variant, &faults));
+            }
+        }
+        // A defence that the run lacks is more telling than the removal of one that it has.
+        rows.order_by_key(|(group, variant)| {
+            let removes = matches!(variant, RunVariant::With(change) if !change.adds());
+            (*group, *group == Group::Defences && removes)
+        });
+        rows
+    }
+
+    fn place_comparison(
+        &self,
+        variant: RunVariant,
+        faults: &[&AssessedFault],
+    ) -> (Group, RunVariant) {
+        let RunVariant::With(change) = &variant else { return (Group::of(&variant), variant) };
+        let scenario = self.session.scenario();
+        if matches!(change, Change::Setting(text) if self.asked.contains(text)) {
+            return (Group::WhatIf, variant);
+        }
+        if let Some(missing) = relevance::missing_prerequisite(change, &self.session) {
+            let needs = match missing {
+                Prerequisite::CorruptData => "corrupt data",
+                Prerequisite::ClockJump => "a wrong clock",
+                Prerequisite::Forgery => "a forged message",
+            };
+            let name = format!("{variant} (needs {needs})");
+            return (Group::Unused, RunVariant::Named(name, change.clone()));
+        }
+        let is_defence = faults.iter().any(|fault| relevance::is_defence(change, fault, scenario));
+        let group = if is_defence { Group::Defences } else { Group::of(&variant) };
+        // One lucky run would otherwise recommend it.
+        if let Change::Switch { switch, on: true } = change
+            && let SafetyRole::Weakens(_) = safety_role(switch)
+        {
+            let name = format!("{variant} (gives up a guarantee)");
+            return (group, RunVariant::Named(name, change.clone()));
+        }
+        (group, variant)
+    }
+}

@@ -1,0 +1,148 @@
+//! The search while it holds a setting, such as `nodes=4`: the present value, the names that would
+//! complete it, and why it is refused.
+
+use crate::lab::Session;
+use crate::lab::parse::translate_ron_errors::Wording;
+use crate::lab::scenario::overrides;
+use crate::lab::what_if::settings::{Setting, Settings, outage_time};
+use crate::lessons::glossary::contains_words;
+use crate::tui::widgets::paragraphs::Prose;
+use crate::tui::widgets::styled_row::capitalised;
+use crate::tui::widgets::theme::{StyleRole, Theme};
+
+/// The most characters in an entry. The search takes one more, so that a paste is refused and not cut.
+const ENTRY_MAX: usize = 400;
+
+/// The text of the search, read as comma-separated settings of which the last is being typed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Entry<'a> {
+    pub all: &'a str,
+    /// The text before the last name.
+    earlier: &'a str,
+    name: &'a str,
+    /// `None` until the `=` is typed.
+    value: Option<&'a str>,
+}
+
+impl<'a> Entry<'a> {
+    /// Returns `None` if the text is an ordinary search.
+    pub fn read(text: &'a str) -> Option<Entry<'a>> {
+        let text = text.trim_start();
+        let unprefixed = text.strip_prefix("set ").or(text.strip_prefix("--set "));
+        let all = unprefixed.or(text.contains('=').then_some(text))?;
+        let last = overrides::settings(all).last()?;
+        let (name, value) = match last.split_once('=') {
+            Some((name, value)) => (name, Some(value.trim())),
+            None => (last, None),
+        };
+        let earlier = &all[..all.len() - last.trim_start().len()];
+        Some(Entry { all, earlier, name: name.trim(), value })
+    }
+
+    pub fn is_too_long(&self) -> bool {
+        self.all.chars().count() > ENTRY_MAX
+    }
+
+    pub fn has_value(&self) -> bool {
+        self.value.is_some_and(|value| !value.is_empty())
+    }
+
+    /// Returns the text with `name` in place of the last name, ready for its value.
+    pub fn completed(&self, name: &str) -> String {
+        format!("{}{name}=", self.earlier)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct SettingForm {
+    pub settings: Settings,
+    /// The setting whose value is being typed.
+    present: Option<Setting>,
+    problem: Option<Wording>,
+    /// Whether the run models an incident, whose time is compressed.
+    is_incident: bool,
+}
+
+impl SettingForm {
+    pub fn of(session: &Session, is_incident: bool) -> SettingForm {
+        SettingForm { settings: Settings::of(session), present: None, problem: None, is_incident }
+    }
+
+    pub const fn is_valid(&self) -> bool {
+        self.problem.is_none()
+    }
+
+    /// Lists the settings whose names have all the words of `query`, the closest first.
+    pub fn matches(&self, query: &str) -> Vec<&Setting> {
+        let all = self.settings.all.iter().filter(|setting| contains_words(&setting.name, query));
+        let (mut starts, others): (Vec<_>, Vec<_>) =
+            all.partition(|setting| setting.name.starts_with(query));
+        starts.extend(others);
+        starts
+    }
+
+    /// Checks the entry after a key. Returns the settings that its last name could still become.
+    pub fn update(&mut self, entry: &Entry<'_>) -> Vec<&Setting> {
+        self.present = entry.value.and_then(|_| self.settings.find(entry.name));
+        self.problem = None;
+        if entry.is_too_long() {
+            let expected = format!("at most {ENTRY_MAX} characters");
+            self.problem = Some(Wording::new("this is too long", expected));
+            return Vec::new();
+        }
+        if entry.has_value() {
+            self.problem = self.settings.check(entry.all).err();
+            return Vec::new();
+        }
+        let mut others = self.matches(entry.name);
+        others.retain(|setting| Some(*setting) != self.present.as_ref());
+        others
+    }
+}
+
+/// Lays out what the search says about the entry.
+pub(crate) fn status<'a>(
+    form: &Result<SettingForm, &str>,
+    entry: &Entry<'_>,
+    theme: &'a Theme,
+    width: u16,
+) -> Prose<'a> {
+    let mut prose = Prose::new(theme, width);
+    let form = match form {
+        Ok(form) => form,
+        Err(reason) => {
+            prose.add_paragraph(0, StyleRole::Error, reason);
+            return prose;
+        }
+    };
+    if let Some(present) = &form.present {
+        let text = format!("{} is now {}.", present.name, present.shown());
+        prose.add_paragraph(1, StyleRole::Title, &text);
+    }
+    if form.is_incident {
+        let value = entry.value.filter(|value| !value.is_empty());
+        let value = value.or(form.present.as_ref().map(Setting::shown)).unwrap_or_default();
+        let example = outage_time(value).map(|real| format!(", so {value} is {real}"));
+        let text =
+            format!("Here, one second is one minute of the outage{}.", example.unwrap_or_default());
+        prose.add_paragraph(2, StyleRole::Text, &text);
+    }
+    if let Some(Wording { message, expected, help }) = &form.problem {
+        let text = format!("{}; expected {expected}.", capitalised(message));
+        prose.add_paragraph(0, StyleRole::Error, &text);
+        if let Some(help) = help {
+            prose.add_paragraph(0, StyleRole::Accent, &capitalised(help));
+        }
+    }
+    let advice = match entry.value {
+        _ if !form.is_valid() => "Correct it, or add another setting after a comma.",
+        Some("") if form.present.as_ref().is_some_and(Setting::is_target) => {
+            "Type nodes, such as n1 n2, and press Enter."
+        }
+        Some("") => "Type the new value, and press Enter.",
+        Some(_) => "Enter compares the two runs. A comma adds another setting.",
+        None => "Type a setting's name. Tab completes it.",
+    };
+    prose.add_paragraph(0, StyleRole::Accent, advice);
+    prose
+}
