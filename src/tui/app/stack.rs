@@ -13,9 +13,9 @@ use crate::lessons::Input;
 use crate::tui::home::showcase::Showcase;
 use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_menu::Group;
+use crate::tui::lab::setting_form::SettingForm;
 use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::modal_prompts::Prompt;
-use crate::tui::overlays::setting_form::SettingForm;
 use crate::tui::screen_context::screen::{Request, Screen};
 use crate::tui::screen_context::{Context, Practice};
 

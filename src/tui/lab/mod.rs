@@ -27,6 +27,7 @@ pub(crate) mod questions;
 mod recap;
 pub mod remedy_search;
 mod saved;
+pub(crate) mod setting_form;
 pub mod status_line;
 mod subject;
 mod time_travel;

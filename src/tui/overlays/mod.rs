@@ -7,5 +7,4 @@ pub mod modal_prompts;
 pub mod palette;
 pub(crate) mod protocol_menu;
 mod screen_keys;
-pub(crate) mod setting_form;
 pub mod share_token;

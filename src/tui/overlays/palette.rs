@@ -18,7 +18,7 @@ use crate::tui::home::places::{self, Place};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
-use crate::tui::overlays::setting_form::{self, Entry};
+use crate::tui::lab::setting_form::{self, Entry};
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen_context::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;

@@ -19,7 +19,7 @@ use crate::causes::Chain;
 pub use crate::compat::modules::tui_screen::*;
 use crate::tui::input::keymap::{Hints, Keymap};
 use crate::tui::lab::Lab;
-use crate::tui::overlays::setting_form::SettingForm;
+use crate::tui::lab::setting_form::SettingForm;
 use crate::tui::screen_context::front::Front;
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::views::view_inputs::{PlaybackState, RunView, ViewOptions};

@@ -9,6 +9,9 @@ use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
 use crate::tui::widgets::scroll::Viewport;
 
+/// The rows that are kept in view from the selected one on.
+const ROWS_AHEAD: usize = 3;
+
 /// Draws the menu with a `note` on its lower border, and returns the area and index of each visible item.
 pub(crate) fn draw(
     theme: &Theme,
@@ -19,8 +22,10 @@ pub(crate) fn draw(
 ) -> Vec<(Rect, usize)> {
     let height = (items.len() as u16).saturating_add(2).min(area.height);
     let inner = draw_centred_box(theme, area, 80, height, title, buf);
+    let room = Viewport::within(0, items.len(), inner).shown;
+    // The first rows matter most, so they stay until the selection nears the bottom.
     let window =
-        Viewport::around(selected, items.len(), Viewport::within(0, items.len(), inner).shown);
+        Viewport::at((selected + ROWS_AHEAD).saturating_sub(room).min(selected), items.len(), room);
     let mut rows = Vec::new();
     for (row, place) in (0..).zip(window.range()) {
         let style = if place == selected { StyleRole::Selection } else { StyleRole::Text };

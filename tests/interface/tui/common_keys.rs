@@ -128,7 +128,9 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
         let hints = [leave, "G glossary", ": search", "? help"];
         let is_overview =
             shows(&mut state, hints.into_iter().chain([text])).contains("Crash the leader");
-        let has_key = ["F lab", "F overview"].iter().any(|it| screen(&mut state).contains(it));
+        // In manual mode, the key that starts the clock leads to the lab too.
+        let has_key =
+            ["F lab", "F overview", "m run"].iter().any(|it| screen(&mut state).contains(it));
         assert_eq!(is_overview || has_key, what != EXAM, "{what} {keys}");
         state.size = (80, 24);
         let before = shows(&mut state, ["? help"]);

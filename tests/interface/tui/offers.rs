@@ -235,7 +235,7 @@ fn every_comparison_opens_and_runs() {
     for (what, keys, _) in share(LABS) {
         for (row, name) in comparisons(&mut visit(what, keys)).iter().enumerate() {
             let mut state = visit(what, keys);
-            play(&mut state, &format!("= {} enter", "down ".repeat(row)));
+            play(&mut state, &format!("= home {} enter", "down ".repeat(row)));
             if let Some((_, present)) = name.split_once("(now ") {
                 give_another_value(&mut state, present.trim_end_matches(')'));
             }
@@ -264,7 +264,7 @@ fn a_slide_is_compared_with_another_protocol_under_the_same_faults() {
     ] {
         let mut state = visit(talk, keys);
         let row = comparisons(&mut state).iter().position(|it| it == other).expect(other);
-        play(&mut state, &format!("{} enter + + + +", "down ".repeat(row)));
+        play(&mut state, &format!("home {} enter + + + +", "down ".repeat(row)));
         run_for(&mut state, 80);
         let runs =
             [state.lab.as_ref().expect("a run").session(), other_run(&state).expect("it is open")];
@@ -478,7 +478,8 @@ fn a_quorum_table_names_the_key_of_a_request_for_another_key() {
 #[test]
 #[ignore = "slow"]
 fn a_divergence_is_not_told_by_two_equal_sentences() {
-    let mut state = open("lesson what-if-it-lies", "F = down enter");
+    let mut state = open("lesson what-if-it-lies", "F =");
+    super::what_if::choose_row(&mut state, "with signed");
     run_for(&mut state, 15);
     assert!(!shows(&mut state, ["diverge at", "In both"]).contains("Other run:"));
 }

@@ -74,18 +74,22 @@ fn words(state: &mut State) -> String {
     screen(state).replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-fn menu(state: &mut State) -> Vec<String> {
-    press(state, "=");
+/// Lists the rows of the open menu of comparisons.
+fn rows(state: &mut State) -> Vec<String> {
     let Some(Overlay::Prompt(Prompt::Other { items, .. })) = &state.over else {
         panic!("{}", screen(state))
     };
     items.iter().map(ToString::to_string).collect()
 }
 
-fn choose(state: &mut State, row: &str) {
-    let rows = menu(state);
-    let place = rows.iter().position(|name| name.contains(row));
-    play(state, &format!("{} enter", "down ".repeat(place.unwrap_or_else(|| panic!("{rows:?}")))));
+/// Chooses the first row of that menu which has this text.
+pub(super) fn choose_row(state: &mut State, text: &str) {
+    let rows = rows(state);
+    let place = rows.iter().position(|name| name.contains(text));
+    play(
+        state,
+        &format!("home {} enter", "down ".repeat(place.unwrap_or_else(|| panic!("{rows:?}")))),
+    );
 }
 
 #[track_caller]
@@ -238,6 +242,15 @@ fn an_incident_shows_a_typed_setting_beside_its_baseline() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn enter_alone_still_compares_with_the_run_without_the_fault() {
+    let mut state = open("pbft-steady", "g 1 enter 5 5 =");
+    shows(&mut state, ["DEFENCES    with a deep health check"]);
+    play(&mut state, "enter");
+    assert!(other(&state).faults().is_empty(), "{}", screen(&mut state));
+}
+
+#[test]
 fn a_setting_without_a_run_says_where_it_works() {
     let mut state = open("", "");
     assert!(set(&mut state, "nodes=4").contains("Open the lab first."));
@@ -259,7 +272,8 @@ fn the_menu_begins_with_the_defences_and_numbers_and_ends_with_what_is_unused() 
         let mut state = paused(name);
         play(&mut state, keys);
         advance(&mut state, 300);
-        let rows = menu(&mut state);
+        press(&mut state, "=");
+        let rows = rows(&mut state);
         let without = rows.iter().position(|row| row.starts_with("without F1")).expect("a fault");
         let places: Vec<_> = first
             .iter()
@@ -278,8 +292,8 @@ fn the_menu_begins_with_the_defences_and_numbers_and_ends_with_what_is_unused() 
 #[ignore = "slow"]
 fn a_number_asks_for_its_value_and_the_menu_returns_without_one() {
     let mut state = paused("steady");
-    play(&mut state, "3 3");
-    choose(&mut state, "loss rate");
+    play(&mut state, "3 3 =");
+    choose_row(&mut state, "loss rate");
     shows(&mut state, [": F1.rate=", "F1.rate is now 0.5."]);
     assert!(play(&mut state, "esc").contains("Compare with the same run"));
     play(&mut state, "enter 9 0 % enter");
@@ -289,7 +303,7 @@ fn a_number_asks_for_its_value_and_the_menu_returns_without_one() {
 
 #[test]
 #[ignore = "slow"]
-fn a_split_puts_the_target_behind_one_wall_with_half_of_the_nodes() {
+fn a_split_puts_the_target_with_half_of_the_nodes() {
     let cases =
         CLUSTERS.into_iter().flat_map(|name| ["", "left", "right right"].map(|keys| (name, keys)));
     for (name, keys) in share(cases) {
@@ -307,13 +321,21 @@ fn a_split_puts_the_target_behind_one_wall_with_half_of_the_nodes() {
         assert_eq!(links.len(), 2 * side * usize::from(nodes.div_ceil(2)), "{name} {keys}");
         advance(&mut state, 200);
         let shown = shows(&mut state, ["F1 partition"]);
-        if nodes <= 5 {
-            let walls = ["━ minority", "━ partition"].map(|label| shown.matches(label).count());
-            assert!(shown.contains("F1 partition, 2 nodes"), "{shown}");
-            assert!(walls[0] == usize::from(nodes % 2) && walls[0] + walls[1] > 0, "{shown}");
-        }
+        assert!(nodes > 5 || shown.contains("F1 partition, 2 nodes"), "{shown}");
+        assert_eq!(shown.contains("minority"), nodes == 5, "{shown}");
         assert_replays(own(&state));
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_slide_can_be_changed_after_its_scenario_has_ended() {
+    let mut state = slide("talk/blocking", "Commit");
+    play(&mut state, "F m");
+    advance(&mut state, 21_000);
+    play(&mut state, "1");
+    set(&mut state, "nodes=4");
+    assert_eq!((other(&state).scenario().nodes, other(&state).faults().len()), (4, 1));
 }
 
 #[test]
@@ -431,7 +453,8 @@ fn a_third_liar_can_join_the_two_that_seven_nodes_tolerate() {
     while own(&state).scenario().nodes < 7 || own(&state).faults().is_empty() {
         play(&mut state, "pagedown");
     }
-    choose(&mut state, "set of nodes for F1");
+    press(&mut state, "=");
+    choose_row(&mut state, "set of nodes for F1");
     type_text(&mut state, "n1 n2 n3");
     play(&mut state, "enter");
     app::tick(&mut state, 0, &mut || false);
@@ -447,8 +470,9 @@ fn a_paused_slide_and_a_slide_of_a_what_if_keep_their_context() {
     shows(&mut state, ["Press Space to start it."]);
     assert!(play(&mut state, "1").contains("Space run"));
     let mut state = slide("talk/facebook-2021", "What if");
+    state.size = (100, 30);
     assert!(play(&mut state, "=").contains("[x] no ramp"));
-    assert!(play(&mut state, "7 enter").contains("no ramp"));
+    assert!(play(&mut state, "7 enter").contains("apps back off + no ramp"));
 }
 
 #[test]

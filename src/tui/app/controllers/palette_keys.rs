@@ -6,9 +6,9 @@ use super::what_if;
 use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::Key;
+use crate::tui::lab::setting_form::Entry;
 use crate::tui::overlays::palette;
 use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, PaletteRequest};
-use crate::tui::overlays::setting_form::Entry;
 
 /// Closes the search palette and performs the action of its result at index `place`.
 pub(crate) fn choose(state: &mut State, place: usize) {

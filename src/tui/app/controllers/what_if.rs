@@ -7,17 +7,22 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_menu::unfinished_setting;
+use crate::tui::lab::setting_form::{Entry, SettingForm};
 use crate::tui::overlays::modal_prompts::Prompt;
-use crate::tui::overlays::setting_form::{Entry, SettingForm};
 use crate::tui::screen_context::front::Front;
 
 const GONE: &str = "That comparison is no longer available.";
 
 pub(crate) fn open_menu(state: &mut State) {
-    let rows = state.lab.as_deref().map(Lab::comparisons).unwrap_or_default();
-    let (groups, items) = rows.into_iter().unzip();
+    let Some(lab) = &state.lab else { return };
+    let (groups, items): (Vec<_>, Vec<_>) = lab.comparisons().into_iter().unzip();
+    // Enter alone takes the hint's suggestion, or else shows what the latest fault has done.
+    let selected = match items.iter().position(|row| matches!(row, RunVariant::Without(..))) {
+        Some(without) if !lab.has_suggested_comparison() => without,
+        _ => 0,
+    };
     state.app_mut().comparison_groups = groups;
-    state.ask(Prompt::Other { items, selected: 0 });
+    state.ask(Prompt::Other { items, selected });
 }
 
 /// Opens the comparison in a row of the menu, or asks for the value of its number.

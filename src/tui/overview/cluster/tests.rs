@@ -5,11 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::packets::motion::Motion;
 use super::partition::{Partition, Passes};
 use super::playback::Playback;
-use crate::lab::Session;
+use crate::faults::Target;
+use crate::faults::classes::partition::SPLIT;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, travelling};
+use crate::lab::{RunCommand, Scenario, Session};
 use crate::sim::rng::mix;
 use crate::sim::{Address, EventId, Instant, Span};
 use crate::tui::screen_context::startup_options::first_run;
+use crate::tui::views::view_inputs::RunView;
 
 #[test]
 fn the_walls_and_cuts_stop_exactly_the_links_that_are_cut() {
@@ -44,6 +47,21 @@ fn the_walls_and_cuts_stop_exactly_the_links_that_are_cut() {
         one_ways += usize::from(partition.one_way.is_some());
     }
     assert!(walls > 50 && one_ways > 20, "{walls} walls, {one_ways} one-way walls");
+}
+
+#[test]
+fn a_split_has_one_wall_which_is_around_the_targets_side() {
+    for nodes in [4, 5] {
+        for target in (1..=nodes).map(Address::Node) {
+            let mut session = Session::new(Scenario { nodes, ..first_run() }, 1);
+            let fault = (SPLIT.make)(&Target::Node(target), nodes);
+            session.apply(RunCommand::Inject { fault, heal_after: None });
+            let scene = &session.scene();
+            let run = RunView { session: &session, scene, standing: &[], faults: &[], chains: &[] };
+            let walled = Partition::of(&run).walled;
+            assert!(matches!(&walled[..], [side] if side.len() == 2 && side.contains(&target)));
+        }
+    }
 }
 
 /// Plays Raft with these simulated microseconds per frame, in turn. Returns where each message was
