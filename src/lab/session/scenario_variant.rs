@@ -419,7 +419,7 @@ pub fn as_written(session: &Session) -> Scenario {
     });
     scenario.switches.extend(toggled);
     // The lab plays on after the scenario's end, but nothing may be scheduled after that.
-    if session.commands().last().is_some_and(|it| it.0.0 >= scenario.until.0) {
+    if session.commands().last().is_some_and(|(at, _)| at.0 >= scenario.until.0) {
         scenario.until =
             (Span(session.frontier().at.max(session.clock()).0) + Span::secs(1)).min(RUN_MAX);
     }
