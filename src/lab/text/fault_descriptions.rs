@@ -411,11 +411,20 @@ pub const fn mark(spec: &FaultSpec) -> &'static str {
         F::OwnSetting { .. } => "config drift",
         F::SoftwareBug { .. } => "software bug",
         F::Surge { .. } | F::Burst { .. } => "overload",
+        F::Partition { kind: Cut::Complete, isolate } if is_group(isolate) => "split",
         F::Partition { kind: Cut::Complete, .. } => "isolated",
         F::Partition { kind: Cut::Partial, .. } => "partial",
         F::Partition { kind: Cut::CannotSend, .. } => "no outbound",
         F::Partition { kind: Cut::CannotReceive, .. } => "no inbound",
         F::After { fault, .. } => mark(fault),
+    }
+}
+
+const fn is_group(target: &Target) -> bool {
+    match target {
+        Target::Nodes(nodes) => nodes.len() > 1,
+        Target::Chosen(choice) => choice.is_many(),
+        _ => false,
     }
 }
 
