@@ -8,6 +8,7 @@ use super::failure_cascade::{details, role_style};
 use super::screen_layout::{View, section_heading};
 use crate::lab::incidents::{Class, Step};
 
+use crate::sim::event_and_timer_text::join_with_and;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
@@ -176,7 +177,14 @@ fn what_ifs(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     let real = score.map(|f| {
         format!("{}: {} in the baseline", f.label, incident.actual_run().statistic_text(&f.is))
     });
-    sheet.heading("WHAT IF: PREDICT, THEN RUN", &Vec::from_iter(real.as_deref()));
+    // A short screen may not show the rows that are ticked, although Enter runs them too.
+    let numbers: Vec<usize> = ticked.iter().map(|index| index + 1).collect();
+    let title = if numbers.is_empty() {
+        "WHAT IF: PREDICT, THEN RUN".to_owned()
+    } else {
+        format!("WHAT IF: {} TICKED", join_with_and(&numbers, "AND"))
+    };
+    sheet.heading(&title, &Vec::from_iter(real.as_deref()));
     let column = incident.what_ifs.iter().map(|w| w.title().width()).max().unwrap_or(0) + 10;
     for (index, what_if) in incident.what_ifs.iter().enumerate() {
         let (mark, style) =

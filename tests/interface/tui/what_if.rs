@@ -470,8 +470,10 @@ fn a_paused_slide_and_a_slide_of_a_what_if_keep_their_context() {
     shows(&mut state, ["Press Space to start it."]);
     assert!(play(&mut state, "1").contains("Space run"));
     let mut state = slide("talk/facebook-2021", "What if");
+    state.size = (80, 24);
+    assert!(play(&mut state, "=").contains("9 TICKED"));
     state.size = (100, 30);
-    assert!(play(&mut state, "=").contains("[x] no ramp"));
+    shows(&mut state, ["[x] no ramp"]);
     assert!(play(&mut state, "7 enter").contains("apps back off + no ramp"));
 }
 
