@@ -213,7 +213,7 @@ fn headings<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Vec<Row<'a
     }
     let mut span = Row::new(options.theme);
     span.tab(DURATIONS_COLUMN + 1);
-    span.add(StyleRole::Title, "seconds with a problem seen by");
+    span.add(StyleRole::Title, "who saw a problem, in seconds");
     row.tab(DURATIONS_COLUMN);
     for (cell, head) in Cell::ALL.into_iter().zip(DURATION_HEADINGS) {
         row.add(mark(cell).1, format!("{head:>DURATION_WIDTH$}"));
