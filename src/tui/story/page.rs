@@ -19,7 +19,8 @@ use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::theme::StyleRole;
 
-/// On a lower page, a question that has been answered moves up, and leaves its rows to the reply.
+/// On a lower page, a question that has been answered moves up to the end of its introduction, and
+/// leaves its rows to the reply.
 const TALL_FROM: u16 = 34;
 /// From this height of a picture, tables and charts have blank rows.
 const ROOMY_FROM: u16 = 20;
@@ -55,6 +56,10 @@ pub(super) fn draw_footer(
     draw_last_rows(&rows, rest, canvas)
 }
 
+fn bold(pieces: &[Piece]) -> Vec<Piece> {
+    pieces.iter().map(|piece| Piece { is_term: true, ..piece.clone() }).collect()
+}
+
 /// Wraps the texts of a lesson for one page.
 struct Layout<'a> {
     screen: &'a LessonScreen,
@@ -86,9 +91,12 @@ impl Layout<'_> {
     }
 
     fn question(&self, pieces: &[Piece], inks: &[StyleRole]) -> Vec<Spans> {
-        let bold: Vec<Piece> =
-            pieces.iter().map(|it| Piece { is_term: true, ..it.clone() }).collect();
-        rows(&bold, Vec::new(), inks, self.width())
+        rows(&bold(pieces), Vec::new(), inks, self.width())
+    }
+
+    /// Wraps an introduction and its question as one paragraph.
+    fn answered(&self, intro: &[Piece], question: &[Piece]) -> Vec<Spans> {
+        rows(&[intro, &bold(question)].concat(), Vec::new(), &[], self.width())
     }
 
     fn reply(&self, reply: &Phrase, is_right: bool, inks: &[StyleRole]) -> Vec<Spans> {
@@ -111,7 +119,11 @@ impl Layout<'_> {
         if self.is_tall() {
             (intro, choices + question + 1 + reply)
         } else {
-            (intro.max(question), choices + question.max(reply))
+            let (text, split) = Phrase::of_two(beat.texts(), picture);
+            let answered = self.answered(&text.pieces[..split], &text.pieces[split..]);
+            // It may use the blank row above the picture, which then needs no less room.
+            let answered = (puzzle + answered.len()).saturating_sub(1) as u16;
+            (intro.max(question).max(answered), choices + question.max(reply))
         }
     }
 
@@ -164,7 +176,7 @@ pub(super) fn draw(
         top = draw_rows(&layout.puzzle(), top, &mut canvas);
     }
     if reply.is_some() && !layout.is_tall() {
-        draw_rows(&layout.question(question, inks), top, &mut canvas);
+        draw_rows(&layout.answered(intro, question), top, &mut canvas);
     } else {
         draw_rows(&rows(intro, Vec::new(), inks, layout.width()), top, &mut canvas);
         bottom = draw_rows(&layout.question(question, inks), bottom, &mut canvas);

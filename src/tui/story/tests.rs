@@ -5,11 +5,13 @@ use ratatui::layout::{Position, Rect};
 use ratatui::style::Modifier;
 
 use super::check::text_in;
-use super::figure::Figure;
-use super::{LEAD_US, LessonScreen};
-use crate::lessons::story::markup::Phrase;
+use super::figure::{Figure, Shortfall};
+use super::{LEAD_US, LessonScreen, page};
+use crate::lessons::story::markup::{Phrase, Piece};
+use crate::lessons::story::player::Player;
 use crate::lessons::{COURSE, LESSONS, START};
 use crate::tui::input::{Code, Event, Mouse};
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::Theme;
 use crate::tui::{Options, Start, State, app};
@@ -150,6 +152,46 @@ fn the_picture_grows_with_the_screen_and_the_question_is_directly_beneath_it() {
         bottom - row("╭")
     });
     assert!(heights[0] < heights[1] && heights[1] < heights[2], "{heights:?}");
+}
+
+/// Draws a beat at rest, and returns its text without spaces, and what became of its picture.
+fn at_rest(state: &State, player: &Player, (width, height): (u16, u16)) -> (String, Shortfall) {
+    let mut screen = LessonScreen::new(lesson(state).name.clone(), player.clone());
+    screen.played_us = None;
+    let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
+    let shown = page::draw(&screen, &state.context(), buf.area, &mut buf, &mut Drawn::default());
+    (text_in(&buf, buf.area).concat().replace(' ', ""), shown)
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_answered_question_keeps_its_premise_and_its_picture() {
+    let unspaced = |pieces: &[Piece]| -> String {
+        pieces.iter().map(|piece| piece.text.replace(' ', "")).collect()
+    };
+    for (name, _) in &LESSONS[..COURSE] {
+        let state = begin(name);
+        Player::visit_all(lesson(&state).player.story.clone(), &mut |open, outcomes| {
+            if outcomes.is_empty() {
+                return;
+            }
+            let (text, split) = Phrase::of_two(open.beat().texts(), &open.turn().subject);
+            let (intro, question) = text.pieces.split_at(split);
+            for size in [(80, 24), (80, 28), (100, 30), (120, 36)] {
+                let (_, before) = at_rest(&state, open, size);
+                for answered in outcomes {
+                    let place = format!("{name}, beat {}, at {size:?}", open.position().0);
+                    let (page, after) = at_rest(&state, answered, size);
+                    let (reply, _) = answered.reply().expect("it is answered");
+                    for part in [intro, question, &reply.pieces] {
+                        assert!(page.contains(&unspaced(part)), "{place}: {}", unspaced(part));
+                    }
+                    assert_eq!(after.picture.y, before.picture.y, "{place}");
+                    assert!(!after.overflows && after.height == after.picture.height, "{place}");
+                }
+            }
+        });
+    }
 }
 
 #[test]
