@@ -144,6 +144,10 @@ pub(crate) enum Fact {
     CannotCommit {
         client: Address,
     },
+    /// A node that has lost its disk votes for one that lacks a confirmed write.
+    VotesWithoutLog {
+        candidate: Address,
+    },
     LeadsBeside {
         old: Address,
     },

@@ -34,6 +34,7 @@ use super::text::fault_descriptions::lasts;
 use super::tour::{Experiment, Tour};
 use super::{Fault, Session};
 use crate::faults::{self, FaultSpec};
+use crate::oracles::Finding;
 use crate::sim::{Instant, Span};
 use trace::Trace;
 
@@ -105,6 +106,14 @@ impl Walkthrough {
             walkthrough.read_fault(tour, &trace);
         }
         walkthrough
+    }
+
+    /// Returns the violation with which the events end, if they end with one.
+    pub fn last_violation(&self) -> Option<&Finding> {
+        match &self.events.last()?.fact {
+            Fact::Violates(finding) => Some(finding),
+            _ => None,
+        }
     }
 
     fn read_repair(&mut self, session: &Session) {

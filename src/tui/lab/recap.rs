@@ -55,9 +55,9 @@ impl Recap {
         recap.add_faults(run, story);
         recap.add_steps(run.session, story);
         recap.add_direct_error(run);
-        if let Some(finding) =
-            subject.finding.as_ref().filter(|finding| !subject.is_earlier(finding))
-        {
+        // The steps may go on from the headline's violation to a client's failure.
+        let finding = story.last_violation().or(subject.finding.as_ref());
+        if let Some(finding) = finding.filter(|finding| !subject.is_earlier(finding)) {
             recap.add_finding(run.session, story, finding);
         }
         if let Some(failure) = failure {
@@ -77,6 +77,11 @@ impl Recap {
     /// Returns the place of the first step, or else of the fault.
     pub fn start(&self) -> usize {
         self.entries.iter().position(|entry| entry.illustration.is_some()).unwrap_or(0)
+    }
+
+    /// Returns the place of the last entry up to `at` that has a picture of its own.
+    pub fn last_picture(&self, at: Instant) -> Option<usize> {
+        self.entries.iter().rposition(|entry| entry.illustration.is_some() && entry.at <= at)
     }
 
     fn add(&mut self, link: Link, text: &str, at: Instant) {

@@ -4,7 +4,7 @@
 //! story keeps of that reaction only what it has room for, beside the events that set its class apart.
 
 use super::failover::{self, Failover};
-use super::{EVENTS_MAX, Events, byzantine, clients, detectors, hits, quorum, recovery};
+use super::{EVENTS_MAX, Events, byzantine, clients, detectors, hits, lost_data, quorum, recovery};
 use crate::faults::{Effect, FaultSpec};
 use crate::lab::assessment::{FaultEffect, Leadership, corrupts_state};
 use crate::lab::text::fault_descriptions::failure_domain;
@@ -62,6 +62,9 @@ fn unsafe_story(trace: &Trace<'_>, violation: &Finding) -> Events {
         && acted.any(|(fault, _)| corrupts_state(&fault.spec))
     {
         return None;
+    }
+    if let Some(events) = lost_data::story(trace, violation) {
+        return Some(events);
     }
     let end = trace.session.record(violation.event)?;
     let mut events = hits::towards(trace, violation).or_else(|| {

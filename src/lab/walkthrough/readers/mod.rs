@@ -12,6 +12,7 @@ mod failover;
 mod gossip;
 mod hits;
 mod leaders;
+mod lost_data;
 mod quorum;
 mod recovery;
 mod registers;

@@ -2,10 +2,12 @@
 
 use super::{doing, list};
 use crate::lab::Session;
+use crate::lab::assessment::properties;
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{decisions, findings};
 use crate::lab::walkthrough::fact::{Comeback, Defeat, Harm, Missed};
 use crate::lab::walkthrough::{Fact, KeyEvent};
+use crate::oracles::failures::durable;
 use crate::oracles::finding::{format_count, format_rounded};
 use crate::sim::names::Name;
 use crate::sim::{Address, EventId, Span};
@@ -39,6 +41,12 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
             lacking(without)
         ),
         F::Rejected => format!("{who}'s request is rejected"),
+        // What a client was told is the point of such a failure, and its headline leaves that out.
+        F::Violates(finding)
+            if properties::is_bad_read(finding) || properties::is(finding, &[&durable::KIND]) =>
+        {
+            findings::said(session, finding, &ValueNames::of_run(session)).statement
+        }
         F::Violates(finding) => findings::headline(&session.evidence(finding)),
 
         F::Hit { sent, from, to, harm } => hit(session, *sent, [*from, *to], *harm),
@@ -84,6 +92,9 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
         }
         F::KeepQuorum { running } => {
             format!("{} elsewhere, which is still a quorum", doing(running, "run"))
+        }
+        F::VotesWithoutLog { candidate } => {
+            format!("{who} has forgotten its log, so it votes for {candidate}, which is behind")
         }
         F::CannotCommit { client } => {
             format!("{who} accepts {client}'s write, but reaches no quorum to commit it")

@@ -145,6 +145,10 @@ impl Step<'_> {
                 });
                 has_write && matches!(what, E::Withheld { from, .. } if *from == self.who)
             }
+            Fact::VotesWithoutLog { candidate } => {
+                matches!(what, E::Noted(P::Voted { candidate: own, .. }) if own == candidate)
+                    && self.card(*candidate).glance.length < self.committed(None)
+            }
             Fact::FillsQueue => matches!(what, E::Withheld { .. }) && self.card(self.who).inbox > 8,
             Fact::Hit { sent, from, to, harm } => self.is_hit(*sent, [*from, *to], *harm),
             _ => return None,
