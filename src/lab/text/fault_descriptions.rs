@@ -228,7 +228,7 @@ fn effect(spec: &FaultSpec, (who, several): (&str, bool), targets: &[Address]) -
         F::CrashRecovery { .. } => format!("{who} crashed and lost all data"),
         F::Kill { .. } => format!("{who} exited and refuse{s} connections"),
         F::Errors { rate, .. } => format!("{who} fail{s} {} requests", quantifier(*rate)),
-        F::ForgetfulDisk { .. } => format!("{who} {has} a disk that ignores fsync"),
+        F::ForgetfulDisk { .. } => format!("{who} {has} a disk that only pretends to save"),
         F::SendOmission { rate, .. } => {
             format!("{who} drop{s} {} outgoing messages", quantifier(*rate))
         }

@@ -98,7 +98,10 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     Some(Diagram {
         frontier: None,
         topic: None,
-        title: "The lease and its fencing token".to_owned(),
+        title: format!(
+            "The lease and its {} token",
+            if spec.fencing { "fencing" } else { "unchecked" }
+        ),
         body: moment.table(columns, cells),
         caption: caption(moment, lock)?,
         cards: moment.cards(facts),

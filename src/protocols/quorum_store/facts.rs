@@ -3,7 +3,8 @@
 use std::any::Any;
 
 use super::message::Message;
-use super::{PUT, QuorumSpec, REPAIR, TELL};
+use super::{PUT, QuorumSpec, QuorumStore, REPAIR, TELL};
+use crate::protocols::common::diagram::{Moment, Storage};
 use crate::protocols::facts::{Facts, Notice, Quorum, Sign, Switches, is, switch};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
 use crate::sim::names::{Contents, Item};
@@ -13,6 +14,7 @@ pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Member],
     diagram: super::diagram::diagram,
     notices,
+    storage,
     contents,
     label: super::message::label,
     message,
@@ -34,6 +36,13 @@ pub(crate) fn quorum(spec: &QuorumSpec, nodes: u16, switches: &Switches) -> Quor
         (if reads_first { both } else { write }, if writes_back { both } else { read })
     };
     Quorum { to_read, phases: [read, write], ..Quorum::of_all(nodes, needed) }
+}
+
+fn storage(moment: &Moment<'_>, node: u16) -> Option<Storage> {
+    let states = moment.states::<QuorumStore>()?;
+    let copies = states.stable(node).into_iter().flat_map(|disk| disk.from(0));
+    let on_disk = copies.map(|(key, copy)| (key, copy.value)).collect();
+    Some(Storage { log: None, on_disk: Some(on_disk), vote: None, has_commit: None })
 }
 
 fn notices(record: &Record) -> Option<Notice> {
