@@ -11,6 +11,7 @@ pub(crate) mod claim;
 mod conditions;
 mod description;
 mod evidence;
+pub(crate) mod film;
 pub(crate) mod format;
 pub(crate) mod heartbeats;
 pub(crate) mod markup;

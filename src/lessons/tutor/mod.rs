@@ -10,6 +10,7 @@ pub(crate) mod diagrams_and_metrics;
 pub(crate) mod incident_steps;
 mod intended_run;
 pub mod learner_experiment;
+pub(crate) mod lookahead;
 mod page_writer;
 mod resume;
 pub(crate) mod run_control;

@@ -82,11 +82,16 @@ impl Tutor {
         }
         let end = match self.current_step() {
             LessonStep::Watch(watch) => self.step_start_snapshot().clock() + watch.limit,
-            _ => session.clock() + self.longest_fault(session) + GRACE,
+            _ => self.goal_deadline(session),
         };
         let (mut tutor, mut ahead) = (self.clone(), session.clone());
         tutor.advance(&mut ahead, end, u64::MAX);
         self.completes_at = tutor.is_closed().then(|| ahead.clock());
+    }
+
+    /// Returns the time by which the commands so far have to meet the goal of the current task.
+    pub(super) fn goal_deadline(&self, session: &Session) -> Instant {
+        session.clock() + self.longest_fault(session) + GRACE
     }
 
     /// Returns how long the longest temporary fault of the current task lasts. A goal may need its

@@ -22,6 +22,9 @@ use crate::tui::overview::talk_slides::caption::Card;
 use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, ViewOptions};
 
+/// The least length of a chart in a task of the course. A fixed one does not give the result away.
+const TASK_PERIOD: Span = Span::secs(8);
+
 /// The node, client or monitor whose point of view the screen shows. The screen then hides
 /// everything that this observer cannot know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,6 +72,13 @@ impl Lab {
         (self.other, self.watcher, self.picture) = (None, None, overview::Picture::Cluster);
         (self.details, self.zoomed, self.is_inspecting) = (false, false, false);
         (self.focus, self.event) = (Pane::Grid, None);
+    }
+
+    /// Summarises the run with the marks of its causes, and the times for which its messages stay.
+    pub(crate) fn playing_summary<'a>(&'a self, run: &'a RunView<'a>) -> RunSummary<'a> {
+        let mut summary = self.summary(run).with_blames(self.blames());
+        summary.playback = Some(&self.pacing.playback);
+        summary
     }
 
     /// Returns the node, client or monitor whose point of view is shown.
@@ -153,10 +163,9 @@ pub(crate) fn draw(
             talk_slides::draw(&run, options, controls, area, buf, hits);
         }
         _ => {
-            let mut summary = lab.summary(&run).with_blames(lab.blames());
+            let mut summary = lab.playing_summary(&run);
             summary.tour_step = lab.tour_step(&summary.assessment);
             summary.tried_classes = &lab.tour_progress.tried;
-            summary.playback = Some(&lab.pacing.playback);
             summary.selected_faults = lab.selected_faults();
             return overview::draw_summary(&summary, options, controls, area, buf, hits);
         }
@@ -204,6 +213,7 @@ pub(crate) fn with_figure<T>(
         run,
     });
     let (start, end) = (tutor.period_start(), tutor.due().unwrap_or(scene.now));
+    let end = if lab.attempt().is_some() { end.max(start + TASK_PERIOD) } else { end };
     use_figure(&Figure {
         picture: match lab.picture {
             overview::Picture::SpaceTime(_) => Picture::Messages,

@@ -19,6 +19,8 @@ enum ClockOwner {
     GuidedIncident,
     /// A lesson, a talk, or a recording of a set length.
     Guide,
+    /// An attempt at a task of the course, on its way to the result.
+    Attempt,
     /// The automatic speed, while the cluster starts and in views that show all messages.
     Speed,
     /// The narrator, on its way through a walkthrough.
@@ -41,7 +43,7 @@ impl Lab {
         if self.is_stopped() {
             return ClockOwner::Manual;
         }
-        match (self.incident.shown(), self.user_controls_time()) {
+        match (self.incident.shown(), self.sets_own_pace()) {
             (Some(_), true) => return ClockOwner::IncidentStory,
             (Some(_), false) => return ClockOwner::GuidedIncident,
             (None, false) => return ClockOwner::Guide,
@@ -51,6 +53,8 @@ impl Lab {
         let is_starting = auto_speed::is_starting_up(self) && !self.session.facts().decides_once;
         if self.pace.is_timed() {
             ClockOwner::Guide
+        } else if self.is_attempt_hurrying() {
+            ClockOwner::Attempt
         } else if is_starting || !self.follows_topic() {
             ClockOwner::Speed
         } else if self.is_narrating() && !self.pace.is_racing() {
@@ -87,6 +91,7 @@ impl Lab {
                 self.pace.follow(auto_speed::read(self));
                 Stride::default()
             }
+            ClockOwner::Attempt => self.pace_by_attempt(real_us),
             ClockOwner::Speed => self.pace_by_speed(real_us),
             // A tick that takes no time only does background work, and must not begin a shot.
             ClockOwner::Narrator | ClockOwner::Follower if real_us == 0 => self.pace_by_speed(0),
@@ -94,6 +99,7 @@ impl Lab {
             ClockOwner::Follower => self.pace_by_follower(real_us, out_of_time),
         };
         self.advance_clock(stride, real_us, out_of_time);
+        self.follow_attempt(real_us);
     }
 
     fn pace_by_incident(&mut self) -> Stride {
@@ -122,12 +128,13 @@ impl Lab {
         let limits = [
             self.cue.and_then(|cue| cue.until),
             self.limits.horizon,
+            self.attempt_end().map(|end| end.max(from)),
             sentence.map(|sentence| sentence.at.max(from)),
         ];
         let target = limits.into_iter().flatten().fold(target, Instant::min);
-        let mut reached = self.advance_slice(target);
+        let mut reached = self.advance_slice(target, STEPS_PER_SLICE);
         while !reached && !out_of_time() {
-            reached = self.advance_slice(target);
+            reached = self.advance_slice(target, STEPS_PER_SLICE);
         }
         if self.held_by_lesson() || self.is_over() {
             self.running = false;
@@ -138,10 +145,10 @@ impl Lab {
         self.refresh_played(real_us);
     }
 
-    fn advance_slice(&mut self, target: Instant) -> bool {
+    pub(super) fn advance_slice(&mut self, target: Instant, moves_max: u64) -> bool {
         match &mut self.guide {
-            Some(lesson) => lesson.advance(&mut self.session, target, STEPS_PER_SLICE),
-            None => self.session.advance_to(target, STEPS_PER_SLICE),
+            Some(lesson) => lesson.advance(&mut self.session, target, moves_max),
+            None => self.session.advance_to(target, moves_max),
         }
     }
 }

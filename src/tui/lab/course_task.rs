@@ -1,35 +1,161 @@
-//! What sets the tasks of the course apart from other exercises: they offer only the keys of their
-//! solution, and can be skipped.
+//! What sets the tasks of the course apart from other exercises: they offer the faults that the
+//! course has taught so far, and can be skipped. `attempt` plays them.
 
+use std::sync::LazyLock;
+
+use super::Lab;
+use super::attempt::Phase;
 use super::lesson_controller::LessonController;
-use crate::faults::FaultSpec;
-use crate::lessons::format::{LessonStep, Move};
-use crate::lessons::{self, GUIDED_CASE, TASKS};
+use crate::faults::{self, FaultSpec, Variant};
+use crate::lab::Session;
+use crate::lab::assessment::properties;
+use crate::lessons::format::{LessonStep, Move, Task};
+use crate::lessons::story::picture::Picture;
+use crate::lessons::story::{self, Story, film};
+use crate::lessons::{self, GUIDED_CASE, LESSONS, Predicate, TASKS};
+use crate::oncall::Class;
+use crate::oncall::course::classes_taught;
+use crate::oracles::progress::metastable;
+use crate::oracles::{Finding, Signal};
+use crate::sim::Instant;
+
+/// When the first task's server has lost B, and when its client has read A. The first lesson names
+/// the properties of Raft for these, whereas the task has a store without terms and elections.
+const FIRST_CHAIN: [&str; 2] = ["no lost update; n1.memory = A", "regular"];
+
+/// Lists the faults of a task's first solution.
+fn solution_faults(task: &Task) -> Vec<&FaultSpec> {
+    let mut faults = Vec::new();
+    for step in task.solutions.iter().take(1).flatten() {
+        match step {
+            Move::Inject(fault) | Move::For(_, fault) => faults.push(fault),
+            Move::Press(key) => {
+                faults.extend(task.keys.iter().find(|own| own.key == *key).map(|own| &own.does));
+            }
+            _ => {}
+        }
+    }
+    faults
+}
+
+/// Returns the frames of the first task's run since `start`, in the picture of the first lesson.
+pub(super) fn first_frames(session: &Session, start: Instant) -> Vec<Picture> {
+    static LESSON: LazyLock<Option<Story>> =
+        LazyLock::new(|| story::read(LESSONS[0].0, LESSONS[0].1).ok());
+    let Some(lesson) = &*LESSON else { return Vec::new() };
+    let mut step = lesson.steps[0].clone();
+    for (link, condition) in step.chain[1..].iter_mut().zip(FIRST_CHAIN) {
+        condition.clone_into(&mut link.1);
+    }
+    film::record(lesson, &step, session, start)
+}
 
 impl LessonController {
-    /// Lists the faults of the first solution, if the step is a task of the course.
-    pub(crate) fn needed_faults(&self) -> Option<Vec<&FaultSpec>> {
-        let LessonStep::Do(task) = self.tutor().current_step() else { return None };
-        let faults = task.solutions.first()?.iter().filter_map(|it| match it {
-            Move::Inject(fault) | Move::For(_, fault) => Some(fault),
-            Move::Press(key) => task.keys.iter().find(|it| it.key == *key).map(|it| &it.does),
-            _ => None,
-        });
-        TASKS.contains(&&*self.name).then(|| faults.collect())
+    fn place_in_course(&self) -> Option<usize> {
+        TASKS.iter().position(|task| *task == self.name)
     }
 
-    /// Returns whether the learner has to select another node than the one that the task begins with.
-    pub(crate) fn needs_selection(&self) -> bool {
-        self.needed_faults().is_none_or(|it| it.len() > 1)
+    /// Returns whether this is the first task, which comes before any of the lab's terms is taught.
+    pub(crate) fn is_first_task(&self) -> bool {
+        self.place_in_course() == Some(0)
+    }
+
+    /// Returns the task of the course that the current step sets or explains, with its index.
+    pub(crate) fn course_task(&self) -> Option<(usize, &Task)> {
+        self.place_in_course()?;
+        let tutor = self.tutor();
+        let is_explanation = matches!(tutor.current_step(), LessonStep::Explain(_));
+        let index = tutor.step_index().checked_sub(usize::from(is_explanation))?;
+        match &tutor.lesson().beats[index] {
+            LessonStep::Do(task) => Some((index, task)),
+            _ => None,
+        }
+    }
+
+    /// Returns the text of the step that explains the current task, if one does.
+    pub(crate) fn task_explanation(&self) -> Option<&str> {
+        let (index, _) = self.course_task()?;
+        match self.tutor().lesson().beats.get(index + 1)? {
+            LessonStep::Explain(explain) => Some(&explain.text),
+            _ => None,
+        }
+    }
+
+    /// Returns the premise of the task that follows the current one.
+    pub(super) fn next_premise(&self) -> Option<&str> {
+        let (index, _) = self.course_task()?;
+        let LessonStep::Do(next) = self.tutor().lesson().beats.get(index + 1)? else { return None };
+        next.task.rsplit_once("\n\n").map(|(premise, _)| premise)
+    }
+
+    /// Lists the digits of the failure classes that a task offers. Its solution's class is among them,
+    /// because a lesson may use a fault before a later one explains its class.
+    pub(crate) fn offered_classes(&self) -> Vec<char> {
+        let (Some(place), Some((_, task))) = (self.place_in_course(), self.course_task()) else {
+            return Vec::new();
+        };
+        let mut digits: Vec<char> =
+            classes_taught(LESSONS[place].0).into_iter().map(Class::digit).collect();
+        digits.extend(solution_faults(task).into_iter().map(|fault| faults::class(fault).digit));
+        ('1'..='9').filter(|digit| digits.contains(digit)).collect()
+    }
+
+    /// Returns the fault that a digit injects without a menu, which only the first task has.
+    pub(crate) fn direct_fault(&self, digit: char) -> Option<&FaultSpec> {
+        let (_, task) = self.course_task().filter(|_| self.is_first_task() && self.leads())?;
+        solution_faults(task).into_iter().find(|fault| faults::class(fault).digit == digit)
+    }
+
+    pub(crate) fn direct_variant(&self, digit: char) -> Option<&'static Variant> {
+        self.direct_fault(digit).map(faults::variant)
     }
 
     /// Returns where the course goes on, if this is an unfinished part of it that can be skipped.
     pub(crate) fn after_skipping(&self) -> Option<&'static str> {
-        let is_open = if self.name == GUIDED_CASE {
-            self.tutor().step_index() == 0
-        } else {
-            !self.tutor().is_closed()
+        let is_open = match self.attempt() {
+            Some(attempt) => attempt.phase != Phase::Reached,
+            None if self.name == GUIDED_CASE => self.tutor().step_index() == 0,
+            None => !self.tutor().is_closed(),
         };
         lessons::next_in_course(&self.name).filter(|_| self.leads() && is_open)
+    }
+}
+
+impl Lab {
+    /// Lists the first finding of each property that the task's goal names, in the goal's order.
+    fn goal_findings(&self) -> Vec<&Finding> {
+        let Some((_, task)) = self.leading_lesson().and_then(LessonController::course_task) else {
+            return Vec::new();
+        };
+        let mut findings = Vec::new();
+        for part in task.goal.parts().iter().chain([&task.goal]) {
+            if let Predicate::Found(property) = part {
+                let mut raised = self.session.signals().filter_map(Signal::raised);
+                findings.extend(raised.find(|finding| finding.property == property));
+            }
+        }
+        findings
+    }
+
+    /// Selects the finding that has met the goal, unless the steps that the lab has told lead to it.
+    pub(crate) fn select_goal_finding(&mut self) {
+        let Some(finding) = self.goal_findings().pop() else { return };
+        let is_first = self.leading_lesson().is_some_and(LessonController::is_first_task);
+        // The steps of an overload end before it has outlasted its fault.
+        let is_later = properties::is(finding, &[&metastable::KIND]);
+        let is_told = !self.subject().steps().is_empty() && !is_first && !is_later;
+        self.event = if is_told { None } else { Some(finding.event) };
+    }
+
+    /// Selects the step of the open explanation in which the first part of the goal came about.
+    pub(crate) fn select_goal_step(&mut self) {
+        let Some(lesson) = self.leading_lesson() else { return };
+        let Some((_, task)) = lesson.course_task() else { return };
+        let Some(goal) = lesson.tutor().named_events().get(&task.name) else { return };
+        let first = self.goal_findings().first().map_or(goal.at, |finding| finding.at);
+        // A step may be told a little after its event.
+        let at = first + self.session.hop();
+        let recap = self.why.questions.open_recap();
+        self.why.cursor.sentence = recap.and_then(|recap| recap.last_picture(at));
     }
 }

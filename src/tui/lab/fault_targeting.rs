@@ -41,12 +41,13 @@ impl Lab {
     }
 
     /// Deselects a node that an injected fault has just crashed, so that the next fault has a
-    /// running target. A lesson's task says which node to select, so there it stays.
+    /// running target. An exercise says which node to select, so there it stays.
     pub(crate) fn leave_crashed_target(&mut self) {
         self.refresh();
         let is_crashed =
             matches!(self.aim, Selection::Member(it) if it.is_node() && self.is_down(it));
-        if is_crashed && self.guide.is_none() && !self.details {
+        let is_free = self.guide.is_none() || self.attempt().is_some();
+        if is_crashed && is_free && !self.details {
             (self.aim, self.mark) = (Selection::Nothing, None);
         }
     }

@@ -95,7 +95,7 @@ impl Follower {
 impl Lab {
     /// Returns whether the screen follows one topic. Lessons, talks and the other views show all.
     pub(in crate::tui) fn follows_topic(&self) -> bool {
-        let is_led = !self.user_controls_time() || self.pace.is_timed();
+        let is_led = !self.sets_own_pace() || self.pace.is_timed();
         let is_cluster = self.session.scenario().services().is_none();
         !is_led && is_cluster && self.shows_only_overview() && !self.is_stopped()
     }

@@ -46,11 +46,15 @@ impl Lab {
         if let Some(other) = &mut self.other {
             other.apply(&self.session, command.clone());
         }
+        let is_preparation = matches!(command, RunCommand::Set { .. }) && self.faults.is_empty();
         match &mut self.guide {
             Some(lesson) => self.running = lesson.apply(&mut self.session, command),
             None => {
                 self.session.apply(command);
             }
+        }
+        if !is_preparation {
+            self.play_command();
         }
         if let Some(saved) = saved {
             self.keep_only_shared(&saved);

@@ -6,7 +6,8 @@
 
 use std::collections::VecDeque;
 
-use super::lesson_ending;
+use super::attempt::{Attempt, Phase};
+use super::{attempt_page, lesson_ending};
 use crate::lab::{RunCommand, Session};
 use crate::lessons;
 use crate::lessons::format::LessonStep;
@@ -35,7 +36,9 @@ pub struct LessonController {
     pub name: String,
     /// The lesson page that is currently shown.
     pub page: Page,
-    tutor: Tutor,
+    pub(super) tutor: Tutor,
+    /// Set while the step is a task of the course, or its explanation.
+    pub(super) attempt: Option<Attempt>,
     /// The error in the lesson's file, if an edit made it invalid.
     pub(crate) file_error: Option<String>,
     /// The last error from saving progress, stored so that it is shown only once.
@@ -82,6 +85,7 @@ impl LessonController {
             name,
             page,
             tutor,
+            attempt: None,
             file_error,
             save_error,
             waited: (None, 0),
@@ -115,6 +119,7 @@ impl LessonController {
             let (number, of) = (review.number, review.of);
             self.page = Page { title: "Review".to_owned(), beat: number, of, ..self.page.clone() };
         }
+        self.write_attempt(session);
         self.ending.clear();
         self.offer_next(session);
         if let Some(wrong) = &self.file_error {
@@ -154,7 +159,47 @@ impl LessonController {
 
     /// Returns whether virtual time may run now.
     pub fn runs(&self) -> bool {
-        self.tutor.runs()
+        self.attempt().map_or_else(|| self.tutor.runs(), |attempt| attempt.phase == Phase::Playing)
+    }
+
+    /// Returns the attempt at a task of the course, unless the learner has left that for the lab.
+    pub(crate) fn attempt(&self) -> Option<&Attempt> {
+        self.attempt.as_ref().filter(|_| self.leads())
+    }
+
+    /// Reveals hints until `count` are shown.
+    pub(super) fn show_hints(&mut self, session: &mut Session, count: usize) {
+        while self.tutor.hints_shown() < count && self.tutor.step(session, Input::Hint).is_ok() {}
+    }
+
+    /// Returns whether the learner has done as much as a solution does, without meeting the goal. An
+    /// attempt at a task of the course has its own result.
+    pub(crate) fn has_missed_goal(&self, session: &Session) -> bool {
+        self.attempt.is_none() && self.tutor.has_missed_goal(session)
+    }
+
+    /// Passes an input to the tutor, and keeps the attempt at a task of the course in step with it.
+    fn step(&mut self, session: &mut Session, input: Input) -> Result<(), &'static str> {
+        if self.attempt().is_none() || matches!(input, Input::Hint | Input::FreePlay) {
+            return self.tutor.step(session, input);
+        }
+        let hints = self.tutor.hints_shown();
+        match (input, self.course_task()) {
+            (Input::Restart, Some((index, _))) => {
+                self.tutor.step(session, Input::Goto(index))?;
+                self.show_hints(session, hints);
+            }
+            (Input::Next, _) => {
+                self.tutor.step(session, Input::Next)?;
+                // The result has shown the text of the explanation.
+                if matches!(self.tutor.current_step(), LessonStep::Explain(_)) {
+                    self.tutor.step(session, Input::Next)?;
+                }
+            }
+            (input, _) => self.tutor.step(session, input)?,
+        }
+        self.attempt = None;
+        Ok(())
     }
 
     /// Returns why user commands are blocked, or `None` if they are allowed.
@@ -165,6 +210,10 @@ impl LessonController {
     /// Advances the run towards `target`, stopping early if the current lesson step completes.
     /// Returns `false` if `moves_max` simulation steps were not enough.
     pub fn advance(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
+        // The story of an attempt may go on after its goal.
+        if self.attempt().is_some() && self.tutor.is_closed() {
+            return session.advance_to(target, moves_max);
+        }
         self.tutor.advance(session, target, moves_max)
     }
 
@@ -189,7 +238,7 @@ impl LessonController {
         // Ignore the error if the lesson rejects the command, because the user was already told why
         // when they pressed the key.
         let _ = self.tutor.apply(session, command);
-        if self.leads() && self.tutor.has_missed_goal(session) {
+        if self.leads() && self.has_missed_goal(session) {
             // There may be no hint left.
             let _ = self.tutor.step(session, Input::Hint);
         }
@@ -295,7 +344,10 @@ impl LessonController {
 
     /// Returns a message about what the learner must do before continuing.
     pub fn first(&self) -> &'static str {
-        self.tutor.first()
+        match self.attempt() {
+            Some(attempt) if attempt.phase == Phase::Playing => attempt_page::WATCH,
+            _ => self.tutor.first(),
+        }
     }
 
     /// Returns whether the lesson is waiting for an answer.
@@ -323,13 +375,23 @@ impl Lab {
     /// Passes the learner's input to the tutor, which may change the run. Returns the tutor's
     /// reason if it refuses the input, or its notice.
     pub(crate) fn step_lesson(&mut self, input: Input) -> Option<String> {
+        let phase = self.attempt().map(|attempt| attempt.phase);
+        if phase == Some(Phase::Playing) && input == Input::Skip {
+            self.skip_to_result();
+            return None;
+        }
         let lesson = self.guide.as_mut()?;
-        let refused = lesson.tutor.step(&mut self.session, input).err();
+        let keeps_view = phase.is_some() && input == Input::Hint;
+        let refused = lesson.step(&mut self.session, input).err();
         lesson.tutor.confirm_quiz(&mut self.session);
         let refused = refused.or(lesson.tutor.take_notice());
         let (step, steps) = (lesson.tutor.step_index() + 1, lesson.tutor.lesson().beats.len());
         let name = lesson.name.clone();
-        self.reset_view();
+        if keeps_view {
+            self.refresh();
+        } else {
+            self.reset_view();
+        }
         log::info!(target: "lesson", "{name}: step {step} of {steps}");
         refused.map(|it| capitalised(it) + ".")
     }
@@ -338,12 +400,18 @@ impl Lab {
     pub(crate) fn reload_lesson(&mut self, lesson: Lesson) {
         let Some(controller) = &mut self.guide else { return };
         controller.tutor.revise(&mut self.session, lesson);
+        controller.attempt = None;
         self.reset_view();
     }
 
     /// Resets the selection, scrolling and cached explanations after the lesson has moved or
     /// replaced the run.
     pub(crate) fn reset_view(&mut self) {
+        // Only a current page says whether the learner has left the lesson for the lab.
+        if let Some(lesson) = &mut self.guide {
+            lesson.refresh(&self.session);
+        }
+        self.sync_attempt();
         self.running = self.guide.as_ref().is_some_and(|lesson| lesson.runs());
         let selects = |lesson: &LessonController| lesson.tutor.selects(&self.session);
         if let Some(node) = self.guide.as_deref().and_then(selects) {

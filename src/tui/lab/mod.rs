@@ -2,6 +2,8 @@
 //!
 //! The user commands that change the run are in `inject_heal_seek`.
 
+pub(crate) mod attempt;
+mod attempt_page;
 pub mod auto_speed;
 pub mod build_control_hints;
 mod changed_run;
@@ -288,7 +290,8 @@ impl Lab {
     /// Returns whether there are faults to mark. Lessons and slides name the causes themselves, and
     /// an incident has a screen of its own.
     fn marks_causes(&self) -> bool {
-        let is_led = self.cue.is_some() || self.leading_lesson().is_some();
+        let is_taught = self.leading_lesson().is_some() && self.attempt().is_none();
+        let is_led = self.cue.is_some() || is_taught;
         !self.faults.is_empty() && !is_led && self.incident.shown().is_none()
     }
 
@@ -345,6 +348,7 @@ impl Lab {
         self.search_walkthrough(out_of_time);
         self.advance_analysis(out_of_time);
         self.play(real_us, out_of_time);
+        self.look_ahead_to_goal(out_of_time);
         // One slice is done even in a full frame, or playback at full speed would starve the reruns.
         while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
             self.limits.attribution_events -= ATTRIBUTION_SLICE;

@@ -76,6 +76,22 @@ impl Narrator {
         self.shown_us = 0;
     }
 
+    /// Makes the verdict wait until `at`. Without events to tell, it comes no later either.
+    pub fn move_verdict(&mut self, at: Instant) {
+        if let Some(Narration { walkthrough, .. }) = &mut self.narration
+            && (walkthrough.events.is_empty() || walkthrough.verdict_at < at)
+        {
+            walkthrough.verdict_at = at;
+        }
+    }
+
+    /// Goes to the verdict, even if some events have not had their time.
+    pub fn conclude(&mut self) {
+        if let Some(Narration { walkthrough, stage }) = &mut self.narration {
+            *stage = if walkthrough.events.is_empty() { Stage::Past } else { Stage::Verdict };
+        }
+    }
+
     /// Goes on to the next sentence if its time has come. Returns whether it has.
     pub fn advance(&mut self, now: Instant, real_us: u64) -> bool {
         self.shown_us += real_us;

@@ -4,6 +4,7 @@ use super::Lab;
 use super::recap::{Entry, Recap};
 use crate::causes::{Episode, Exhibit, Line, Stage, contained, episodes};
 use crate::lab::assessment::{AssessedFault, Assessment};
+use crate::lab::following::Topic;
 use crate::lab::subject::Subject;
 use crate::lab::walkthrough::{Containment, Link, Moment};
 use crate::oracles::{Finding, Severity};
@@ -24,6 +25,8 @@ pub(crate) struct Questions {
     containment: Option<Containment>,
     /// The finding that the headline names, with the stage at its moment.
     named: Option<(Finding, Still)>,
+    /// The service graph as it is now, if its clients still suffer.
+    graph: Option<Still>,
     /// Whether the steps lead from a lie to that finding.
     follows_lie: bool,
     pub page: usize,
@@ -90,6 +93,10 @@ impl Questions {
         questions.named = subject.finding.as_ref().map(|finding| {
             (finding.clone(), Still::of(run.session, &Moment::of_finding(run.session, finding)))
         });
+        if run.flow.is_some() && run.failure().is_some_and(|failure| !failure.is_over) {
+            let now = Moment { at: run.now, topic: Topic::Background, event: None };
+            questions.graph = Some(Still::of(run.session, &now));
+        }
         questions.follows_lie = subject.story.as_ref().is_some_and(|story| story.is_unsafe)
             && run.faults.last().is_some_and(AssessedFault::is_byzantine);
         if !subject.steps().is_empty() || first.is_none() {
@@ -148,6 +155,13 @@ impl Questions {
         diagram: Option<&'a Diagram>,
     ) -> Evidence<'a> {
         let own = diagram.map_or(Evidence::Chart(&line.exhibit), Evidence::Messages);
+        // The lanes do not show which service has given way.
+        if let (Some(graph), Evidence::Chart(exhibit)) = (&self.graph, own)
+            && line.is_deciding
+            && !matches!(exhibit, Exhibit::Load | Exhibit::Throughput(..))
+        {
+            return Evidence::Stage(graph);
+        }
         let Some((_, still)) = self.named.as_ref().filter(|(named, _)| named == finding) else {
             return own;
         };
@@ -196,7 +210,9 @@ impl Lab {
     pub(crate) fn untold_containment(&self) -> Option<Containment> {
         let Questions { recap, page, containment, .. } = &self.why.questions;
         let is_told = self.explanation().is_some_and(|open| !open.finding.is_from_oracle());
-        if is_told || recap.is_some() || *page > 0 { None } else { *containment }
+        // Without clients, it says nothing that no request has suffered.
+        let is_moot = *containment == Some(Containment::Unseen) && self.scene.clients == 0;
+        if is_told || is_moot || recap.is_some() || *page > 0 { None } else { *containment }
     }
 
     /// Lists the sentences of the open page that can be selected.

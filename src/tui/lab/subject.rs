@@ -9,7 +9,7 @@ impl Lab {
     /// Chooses the subject of the present moment, in which the picture has the topic `shown`.
     pub(super) fn subject_of(&self, run: &Assessment<'_>, shown: Option<Topic>) -> Subject {
         let told = self.pacing.narrator.narration.as_ref().map(|told| &told.walkthrough);
-        let is_free = self.user_controls_time() && !self.is_stopped();
+        let is_free = self.sets_own_pace() && !self.is_stopped();
         let mut subject = Subject::choose(run, if is_free { told } else { None }, shown);
         // A comparison stays with the finding on which it was opened.
         if self.other.is_some()

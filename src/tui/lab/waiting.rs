@@ -80,7 +80,7 @@ fn verdict(lab: &Lab, at: Instant) -> Instant {
         _ => None,
     });
     let told = lab.pacing.narrator.narration.as_ref().map(|told| told.walkthrough.verdict_at);
-    let verdict = ends.chain(told).fold(at + period, Instant::max);
+    let verdict = ends.chain(told).chain(lab.goal_time()).fold(at + period, Instant::max);
     let is_recovering = || {
         let state = Assessment::with_scene(&lab.session, &lab.scene).state;
         matches!(

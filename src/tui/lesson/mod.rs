@@ -5,6 +5,7 @@ pub(crate) mod glossary;
 mod markdown;
 mod run_timelines;
 pub(crate) mod screen;
+mod task;
 
 pub use glossary::GlossaryOverlay;
 use ratatui::buffer::Buffer;

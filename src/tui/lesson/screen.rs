@@ -5,11 +5,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::blocks::{Sheet, Style};
-use crate::faults::{self, FaultSpec};
+use super::task;
 use crate::lessons::Input;
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page_content::{Block, OptionState};
-use crate::tui::input::action::{self, Action};
+use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEFT_RIGHT, PAGES};
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::lesson_controller::command_for;
@@ -21,7 +21,7 @@ use crate::tui::screen_context::{Context, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::clear_area;
-use crate::tui::widgets::key_row::{self, KeyHint};
+use crate::tui::widgets::key_row::KeyHint;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::scroll;
 use crate::tui::widgets::spans::{Spans, draw_rows, reflow};
@@ -99,6 +99,10 @@ pub(in crate::tui) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Fit {
+    if let Some(attempt) = lesson.attempt().filter(|_| task::fits(lab, screen)) {
+        let figure = task::draw(context, lab, lesson, attempt, screen, buf, drawn);
+        return Fit { hidden_rows: 0, figure };
+    }
     let (theme, area) = (context.theme, page::area(screen));
     let mut canvas = Canvas { buf, theme, area };
     page::draw_header(&lesson.page.title, (lesson.page.beat, lesson.page.of), area, &mut canvas);
@@ -254,27 +258,8 @@ fn draw_keys(
     if lesson.locked().is_some() {
         return rest;
     }
-    let rows = match lesson.needed_faults() {
-        Some(faults) => fault_keys(context, &faults, area.width),
-        None => failure_class_keys::rows(context.keymap, &lab.faults, context.theme, area.width),
-    };
+    let rows = failure_class_keys::rows(context.keymap, &lab.faults, context.theme, area.width);
     context.draw_keys(&rows, rest, buf, drawn)
-}
-
-/// Lays out the keys that inject these faults.
-fn fault_keys<'a>(context: &Context<'a>, needed: &[&FaultSpec], width: u16) -> Vec<Row<'a>> {
-    let hint = |fault: &&FaultSpec| {
-        let (class, variant) = (faults::class(fault), faults::variant(fault));
-        let label = if action::variants(class.digit).count() > 1 {
-            format!("{}, then {} for {}", class.title(), variant.letter, variant.title())
-        } else {
-            class.title().to_owned()
-        };
-        (context.keymap.key(Action::Class(class.digit)), label)
-    };
-    let mut hints: Keys = needed.iter().map(hint).collect();
-    hints.dedup();
-    key_row::wrap(Row::new(context.theme).say(StyleRole::Accent, "INJECT  "), &hints, width.into())
 }
 
 type Keys = Vec<KeyHint>;
@@ -286,16 +271,18 @@ pub(in crate::tui) fn step_key_hints(
     lab: &Lab,
     lesson: &LessonController,
 ) -> (Keys, Keys) {
+    if let Some(attempt) = lesson.attempt() {
+        return task::key_hints(context, lab, lesson, attempt);
+    }
     let named = |(action, does): (Action, &str)| {
         let key = Some(context.keymap.key(action)).filter(|key| !key.is_empty());
         Some((key.filter(|_| context.refusal(action.into()).is_none())?, does.to_owned()))
     };
     let (mut needed, is_task) = (Keys::new(), lesson.locked().is_none());
-    let has_all_keys = lesson.needed_faults().is_none();
-    if is_task && lesson.needs_selection() {
+    if is_task {
         let target = lab.aimed().map_or_else(String::new, |node| format!(" ({node})"));
         needed.push((context.hints().hint(&LEFT_RIGHT), format!("select{target}")));
-        needed.extend(named((Action::Heal, "heal")).filter(|_| has_all_keys));
+        needed.extend(named((Action::Heal, "heal")));
     }
     for offer in &lesson.page.offers {
         let key =
@@ -314,7 +301,7 @@ pub(in crate::tui) fn step_key_hints(
     ];
     needed.extend(others.into_iter().filter_map(offered));
     let tools: &[(Action, &str)] = match lesson.picture() {
-        _ if lesson.is_over() || is_task && !has_all_keys => &[],
+        _ if lesson.is_over() => &[],
         _ if is_task => &[(Action::Switches, "mechanisms")],
         picture if picture.shows_run() => &[(Action::Why, "why")],
         _ => &[(Action::Taxonomy, "failure classes")],

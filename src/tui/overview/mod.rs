@@ -25,6 +25,7 @@ mod service_levels;
 pub mod side_by_side;
 pub mod summary;
 pub mod talk_slides;
+pub(crate) mod task;
 #[cfg(test)]
 mod tests;
 
@@ -158,29 +159,10 @@ pub(crate) fn draw_summary(
 ) -> Vec<KeySpot> {
     let (run, area) = (summary.moment, area.intersection(buf.area));
     buf.set_style(area, options.ink(StyleRole::Text));
-    let (verdict, size) = (Headline::shown(summary), headline_size(area));
-    let aside = Aside {
-        topic: headline::topic::told(summary).unwrap_or_default(),
-        earlier: headline::walkthrough::earlier(summary),
-    };
-    let has_letters = area.width >= LETTERS_MIN_SIZE.0 && area.height >= LETTERS_MIN_SIZE.1;
-    // Leave a one-column margin on each side, so that text does not touch the screen edge.
-    let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
+    let size = headline_size(area);
+    let mut rows = draw_heading(&Heading::of(summary), summary, options, controls, area, buf);
+    let area = area.inner(Margin::new(1, 0));
     let (gap, is_slide) = (u16::from(area.height >= SPACED_MIN_HEIGHT), controls.card.is_some());
-    let mut rows = RowAllocator { remaining: area };
-    draw_header(summary, options, controls, rows.top(1), buf);
-    match () {
-        // The headline could give away the answer to a lesson's question.
-        () if options.asks => {}
-        () if !has_letters && !is_slide => {
-            draw_plain_headline(&verdict, &aside, options, rows.top(2), buf);
-        }
-        () => draw_headline(&verdict, &aside, size, options, rows.top(size.rows()), buf),
-    }
-    if let Some(card) = &controls.card {
-        talk_slides::caption::draw(card, options, &mut rows, buf);
-    }
-    rows.top(u16::from(has_letters));
     let buttons = draw_footer(summary, options, controls, &mut rows, buf);
     // A status message of two rows takes one from the lanes, so that the picture stays in place.
     let borrowed = u16::from(is_long(controls, options, area.width));
@@ -207,6 +189,53 @@ pub(crate) fn draw_summary(
     }
     options.theme.finish(buf.area, buf);
     buttons
+}
+
+/// The texts above the picture.
+struct Heading {
+    title: String,
+    headline: Headline,
+    aside: Aside,
+}
+
+impl Heading {
+    fn of(summary: &RunSummary<'_>) -> Heading {
+        let aside = Aside {
+            topic: headline::topic::told(summary).unwrap_or_default(),
+            earlier: headline::walkthrough::earlier(summary),
+        };
+        Heading { title: cluster_title(summary.moment), headline: Headline::shown(summary), aside }
+    }
+}
+
+/// Draws the header, the headline and a slide's caption. Returns the rows beneath them.
+fn draw_heading(
+    Heading { title, headline, aside }: &Heading,
+    summary: &RunSummary<'_>,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    screen: Rect,
+    buf: &mut Buffer,
+) -> RowAllocator {
+    let size = headline_size(screen);
+    let has_letters = screen.width >= LETTERS_MIN_SIZE.0 && screen.height >= LETTERS_MIN_SIZE.1;
+    // Leave a one-column margin on each side, so that text does not touch the screen edge.
+    let area = Rect { x: screen.x + 1, width: screen.width.saturating_sub(2), ..screen };
+    let mut rows = RowAllocator { remaining: area };
+    draw_titled_header(title, summary, options, controls, rows.top(1), buf);
+    match () {
+        // The headline could give away the answer to a lesson's question.
+        () if options.asks => {}
+        () if !has_letters && controls.card.is_none() => {
+            draw_plain_headline(headline, aside, options, rows.top(2), buf);
+        }
+        () => draw_headline(headline, aside, size, options, rows.top(size.rows()), buf),
+    }
+    if let Some(card) = &controls.card {
+        talk_slides::caption::draw(card, options, &mut rows, buf);
+    }
+    rows.top(u16::from(has_letters));
+    rows
 }
 
 /// Returns whether the status message needs two rows.
@@ -392,11 +421,21 @@ fn draw_header(
     area: Rect,
     buf: &mut Buffer,
 ) {
+    draw_titled_header(&cluster_title(summary.moment), summary, options, controls, area, buf);
+}
+
+fn draw_titled_header(
+    title: &str,
+    summary: &RunSummary<'_>,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let run = summary.moment;
     let session = run.session;
-    let title = cluster_title(run);
-    let from = canvas.put(area.x, area.y, &title, StyleRole::Title);
+    let from = canvas.put(area.x, area.y, title, StyleRole::Title);
     let now = session.clock();
     let incident = Incident::of(session.scenario());
     let day = incident.map(|incident| incident.date(now)).unwrap_or_default();

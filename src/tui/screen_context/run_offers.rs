@@ -84,7 +84,9 @@ pub(crate) fn of_explanation(lab: &Lab) -> Vec<Offer> {
                 "next page",
                 "Goes from the steps to their causes, and to the run's other failures.",
             );
+            let next = Offer::new(&[Command::OPEN], "next", "Finishes the task.");
             let offers = [
+                lab.has_reached_goal().then_some(next),
                 Some(Offer::new(&UP_DOWN, "select", "Selects a sentence, and shows its evidence.")),
                 (lab.why.questions.count() > 1).then_some(page),
                 lab.guide.is_none().then_some(open),

@@ -15,6 +15,11 @@ impl Session {
         Session { is_in_lesson: true, ..self }
     }
 
+    /// Undoes `in_lesson`, for a run that has more writes than there are letters.
+    pub(crate) const fn name_as_in_lab(&mut self) {
+        self.is_in_lesson = false;
+    }
+
     pub(crate) const fn is_in_lesson(&self) -> bool {
         self.is_in_lesson
     }

@@ -361,7 +361,7 @@ impl PageWriter<'_> {
             self.named_event(&task.name);
             return;
         }
-        if self.tutor.acted {
+        if self.tutor.acted && self.tutor.simulates_ahead {
             let is_missed = self.tutor.has_missed_goal(self.session);
             let text = match (self.tutor.completes_at, self.shortfall(&task.goal)) {
                 (Some(_), _) => GOAL_WILL_BE_MET.to_owned(),

@@ -1,6 +1,5 @@
 //! The effects that are too long for the tables, and belong to no screen.
 
-use crate::faults;
 use crate::lab::Replay;
 use crate::lessons::glossary;
 use crate::tui::app::controllers::{navigate_talk, open_home_selection, palette_keys};
@@ -25,21 +24,20 @@ pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<
     }
 }
 
-/// Returns the place in a class's menu of the variant that the open task needs.
-fn needed_variant(state: &State, digit: char) -> Option<usize> {
-    let needed = state.lab.as_ref()?.leading_lesson()?.needed_faults()?;
-    action::menu_variants(digit, state.scenario())
-        .position(|(_, variant)| needed.iter().any(|it| faults::variant(it).name == variant.name))
-}
-
 /// Injects a fault, or first asks for its variant if its class has several.
 pub(super) fn inject(state: &mut State, command: Command) {
+    let lesson = state.lab.as_ref().and_then(|lab| lab.leading_lesson());
     let variant = match command {
+        Command::Action(Action::Class(digit))
+            if let Some(variant) = lesson.and_then(|lesson| lesson.direct_variant(digit)) =>
+        {
+            Some(variant)
+        }
         Command::Action(Action::Inject(digit, letter)) => {
             action::offered_variant(digit, letter, state.scenario())
         }
         Command::Action(Action::Class(digit)) if action::variants(digit).count() > 1 => {
-            state.app_mut().variant_index = needed_variant(state, digit).unwrap_or(0);
+            state.app_mut().variant_index = 0;
             return state.ask(Prompt::Variant(digit));
         }
         Command::Action(Action::Class(digit)) => action::variants(digit).next(),

@@ -8,9 +8,11 @@ use crate::lessons::story::player::Player;
 use crate::lessons::{Exercise, Input, Tutor};
 use crate::tui::app::controllers;
 use crate::tui::app::state::{Overlay, State};
+use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
 use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
+use crate::tui::lab::attempt::{Attempt, Phase};
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
@@ -103,9 +105,10 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         Command::OPEN if let Some(index) = lesson.selected => choose(state, index),
         _ if let Some(input) = lesson.input_for(command) => step(state, input),
         _ if !lesson.leads() => return false,
-        Command::OPEN
-            if lesson.tutor().has_missed_goal(lab.session()) && lesson.locked().is_some() =>
-        {
+        Command::Action(Action::Run) if lesson.attempt().is_some_and(Attempt::has_result) => {
+            lab.replay_attempt();
+        }
+        Command::OPEN if lesson.has_missed_goal(lab.session()) && lesson.locked().is_some() => {
             step(state, Input::Restart);
             perform(state, Command::Hint);
         }
@@ -166,8 +169,24 @@ pub(crate) fn hidden_rows(state: &State) -> usize {
 
 /// Passes a learner's input to the open lesson and saves their progress.
 pub fn step(state: &mut State, input: Input) {
+    let is_explained = matches!(state.over, Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return };
     let Some(lesson) = &lab.guide else { return };
+    match lesson.attempt().filter(|_| input == Input::Next).map(|attempt| attempt.phase) {
+        Some(Phase::Playing) => {
+            let wait = lesson.first();
+            return state.say(wait);
+        }
+        Some(Phase::Missed) => return step(state, Input::Restart),
+        Some(Phase::Reached) if is_explained => {
+            state.over = None;
+            return pass_on(state, input);
+        }
+        Some(Phase::Reached) if lesson.task_explanation().is_some() => {
+            return controllers::open_explanation::open_on_goal(state);
+        }
+        _ => {}
+    }
     if input == Input::Next && lesson.tutor().is_reviewed() && lesson.review.is_some() {
         return controllers::run_spaced_review::finish_question(state);
     }
@@ -182,6 +201,11 @@ pub fn step(state: &mut State, input: Input) {
     if input == Input::Next && controllers::exam::open_case(state) {
         return;
     }
+    pass_on(state, input);
+}
+
+/// Gives the input to the tutor, and shows its answer.
+fn pass_on(state: &mut State, input: Input) {
     let Some(lab) = state.shown_lab() else { return };
     let refused = lab.step_lesson(input);
     let is_over = lab.guide.as_ref().is_some_and(|lesson| lesson.tutor().is_over());

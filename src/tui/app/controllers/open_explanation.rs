@@ -3,6 +3,7 @@
 use crate::causes::{Brief, CauseAnalysis, Chain, Episode, explain_pending_request};
 use crate::lab::Seek;
 use crate::lab::assessment::Assessment;
+use crate::lessons::Input;
 use crate::oracles::{Finding, Severity, Subject};
 use crate::tui::app::scrolling::{DIAGRAM_ROWS, scroll_diagram};
 use crate::tui::app::state::{Overlay, State};
@@ -28,7 +29,7 @@ pub(crate) fn open(state: &mut State) {
     }
     let subject = lab.subject();
     // The panel covers the cluster, so the run must not go on behind it. A lesson keeps control.
-    lab.running &= lab.guide.is_some();
+    lab.running &= lab.guide.is_some() && lab.attempt().is_none();
     lab.why.is_waiting = lab.is_subject_pending();
     if lab.jump.is_some() {
         // `refresh` opens the explanation when the run has got there.
@@ -48,6 +49,17 @@ pub(crate) fn open(state: &mut State) {
         }
     }
     state.over = Some(Overlay::Why);
+}
+
+/// Opens the explanation at the end of a task, on the event that has met its goal.
+pub(crate) fn open_on_goal(state: &mut State) {
+    let Some(lab) = state.shown_lab() else { return };
+    lab.return_to_result();
+    lab.select_goal_finding();
+    open(state);
+    let Some(lab) = state.shown_lab() else { return };
+    lab.event = None;
+    lab.select_goal_step();
 }
 
 fn forget_causes(lab: &mut Lab) {
@@ -120,7 +132,8 @@ fn answer(lab: &mut Lab) {
 pub(crate) fn close(state: &mut State) {
     state.over = None;
     if let Some(lab) = state.shown_lab() {
-        lab.running |= std::mem::take(&mut lab.why.resumes) && lab.guide.is_none();
+        let was_paused = lab.guide.is_none() || lab.attempt().is_some();
+        lab.running |= std::mem::take(&mut lab.why.resumes) && was_paused;
     }
 }
 
@@ -169,6 +182,9 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         Command::HELP | Command::PALETTE => return false,
         Command::Action(it) if select_step(state, it) || jump_to_steepest_rise(state, it) => {}
         Command::BACK | Command::Action(Action::Why) => close(state),
+        Command::OPEN if state.lab.as_deref().is_some_and(Lab::has_reached_goal) => {
+            super::drive_lesson::step(state, Input::Next);
+        }
         _ => {
             state.over = None;
             return command == Command::OPEN;

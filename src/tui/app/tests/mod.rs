@@ -14,6 +14,7 @@ mod routes;
 mod stage;
 mod stories;
 mod subjects;
+mod tasks;
 mod tour_tests;
 mod waiting;
 mod witness;

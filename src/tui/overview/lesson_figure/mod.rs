@@ -345,7 +345,7 @@ impl Figure<'_> {
     }
 
     /// Draws the load chart, and the queues below it if there is room.
-    fn draw_load(
+    pub(super) fn draw_load(
         &self,
         summary: &RunSummary<'_>,
         options: &ViewOptions<'_>,

@@ -1,0 +1,40 @@
+//! Records a part of any run as the frames of a lesson's picture.
+
+use super::Story;
+use super::format::Step;
+use super::picture::Picture;
+use super::recorder::Recorder;
+use super::runs::frames;
+use super::values::Vocabulary;
+use crate::lab::{Seek, Session};
+use crate::sim::{FaultId, Instant};
+
+/// Lists the run's faults so far that the story has a name for.
+fn named_faults(story: &Story, session: &Session) -> Vec<(String, FaultId)> {
+    let mut named = Vec::new();
+    for (fault, _) in session.faults() {
+        if let Some((name, _)) = story.faults.iter().find(|(_, spec)| **spec == fault.spec) {
+            named.push((name.clone(), fault.id));
+        }
+    }
+    named
+}
+
+/// Returns the frames from `start` to the run's present, with the cast of `step`.
+pub(crate) fn record(story: &Story, step: &Step, run: &Session, start: Instant) -> Vec<Picture> {
+    let mut session = run.clone();
+    session.seek(Seek::Time(start));
+    let vocabulary = Vocabulary::new(&session, story.faults.keys().cloned().collect());
+    let mut recorder = Recorder::new(String::new(), vocabulary);
+    recorder.faults = named_faults(story, &session);
+    // This reads the past, whose messages are not shown.
+    recorder.capture(&session, step, None);
+    recorder.begin_moves();
+    let mut scenes = vec![recorder.capture(&session, step, None)];
+    while session.position().moves < run.position().moves && session.step() {
+        recorder.faults = named_faults(story, &session);
+        scenes.push(recorder.capture(&session, step, None));
+        scenes.dedup();
+    }
+    frames(step, &[scenes])
+}

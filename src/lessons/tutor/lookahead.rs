@@ -1,0 +1,79 @@
+//! Finds out in short steps whether the learner's faults will meet the goal of a task.
+
+use super::Tutor;
+use crate::lab::Session;
+use crate::lessons::Predicate;
+use crate::lessons::format::LessonStep;
+use crate::sim::Instant;
+
+/// What becomes of a task if the learner does nothing more.
+#[derive(Clone, Debug)]
+pub(crate) enum Outlook {
+    Reaches(Instant),
+    /// These parts of the goal still do not hold when the time for it is up.
+    Misses(Vec<Predicate>),
+}
+
+/// A copy of the lesson and its run, which goes ahead of the screen.
+#[derive(Clone, Debug)]
+pub(crate) struct Lookahead {
+    tutor: Tutor,
+    session: Session,
+    end: Instant,
+}
+
+impl Lookahead {
+    /// Simulates at most `moves_max` steps. Returns the outlook once it is known.
+    pub fn work(&mut self, moves_max: u64) -> Option<Outlook> {
+        let has_arrived = self.tutor.advance(&mut self.session, self.end, moves_max);
+        if self.tutor.is_closed() {
+            Some(Outlook::Reaches(self.session.clock()))
+        } else if has_arrived {
+            Some(Outlook::Misses(self.tutor.unmet_parts(&self.session)))
+        } else {
+            None
+        }
+    }
+}
+
+impl Tutor {
+    /// Leaves it to the caller to look ahead, and keeps whatever run meets a goal.
+    pub(crate) const fn leave_attempts_to_caller(&mut self) {
+        self.simulates_ahead = false;
+        self.is_reference_run = true;
+    }
+
+    pub(crate) fn lookahead(&self, session: &Session) -> Lookahead {
+        Lookahead {
+            tutor: self.clone(),
+            session: session.clone(),
+            end: self.goal_deadline(session),
+        }
+    }
+
+    /// Lists the parts of the current task's goal that do not hold now.
+    pub(crate) fn unmet_parts(&self, session: &Session) -> Vec<Predicate> {
+        let LessonStep::Do(task) = self.current_step() else { return Vec::new() };
+        let start = self.step_start_snapshot();
+        let context = self.predicate_context(session).since(start.next_record(), start.clock());
+        let parts = match &task.goal {
+            Predicate::All(parts) => parts.as_slice(),
+            goal => std::slice::from_ref(goal),
+        };
+        parts.iter().filter(|part| part.holds(&context).is_none()).cloned().collect()
+    }
+
+    /// Returns the time at which the step at `index` began.
+    pub(crate) fn start_of_step(&self, index: usize) -> Instant {
+        self.step_start_snapshots[index].clock()
+    }
+
+    pub(crate) const fn hints_shown(&self) -> usize {
+        self.hints_shown
+    }
+
+    /// Returns whether the task at `index` was completed by its own solution, and not by the learner.
+    pub(crate) fn has_shown_solution(&self, index: usize) -> bool {
+        self.last_shown_task == Some(index)
+    }
+}

@@ -1,0 +1,269 @@
+//! Plays the tasks of the course with keys and ticks, as a learner would.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::lab::{RunCommand, Session};
+use crate::lessons::format::LessonStep;
+use crate::lessons::{self, Input, LessonProgress, TASKS, Tutor};
+use crate::oracles::{Severity, Signal};
+use crate::share::share;
+use crate::tui::input::{Code, action};
+use crate::tui::lab::Lab;
+use crate::tui::lab::attempt::Phase;
+use crate::tui::lab::lesson_controller::LessonController;
+use crate::tui::{Options, Start, State, app};
+
+const TICK_US: u64 = 100_000;
+const SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
+/// The keys for each task's last injection, and those that lead up to it. `→` is the arrow, `⏎` is
+/// Enter, and `.` waits for the result.
+const SOLUTIONS: [(&str, &str); 14] = [
+    ("2.⏎", "2"),
+    ("1x⏎1.1.", "1"),
+    ("", "4p"),
+    ("", "4p"),
+    ("", "2w"),
+    ("", "3s"),
+    ("", "8c"),
+    ("", "4p"),
+    ("", "5n"),
+    ("", "6e"),
+    ("→", "7z"),
+    ("", "9s"),
+    ("", "1"),
+    ("→→→", "8c"),
+];
+/// The tasks whose fault is tolerated, or that have no clients.
+const WITHOUT_FAILURE: [&str; 2] = ["break-false-suspicion", "imitate-a-crash"];
+
+struct Learner(State);
+
+impl Learner {
+    fn at(task: &str, size: (u16, u16)) -> Learner {
+        let start = Start::Lesson(task.to_owned());
+        let mut state = State::new(start, Options::default()).expect("the standard keys");
+        state.size = size;
+        Learner(state)
+    }
+
+    fn lab(&self) -> &Lab {
+        self.0.lab.as_deref().expect("a run is open")
+    }
+
+    fn lesson(&self) -> &LessonController {
+        self.lab().guide.as_deref().expect("a lesson is open")
+    }
+
+    fn phase(&self) -> Phase {
+        self.lab().attempt().expect("a task is open").phase
+    }
+
+    fn press(&mut self, keys: &str) {
+        for key in keys.chars() {
+            match key {
+                '.' => _ = self.watch(|_| {}),
+                '→' => _ = app::input(&mut self.0, Code::Right),
+                '⏎' => _ = app::input(&mut self.0, Code::Enter),
+                '⌫' => _ = app::input(&mut self.0, Code::Backspace),
+                _ => _ = app::input(&mut self.0, Code::Char(key)),
+            }
+        }
+    }
+
+    /// Plays until there is a result, and returns the real microseconds that this has taken.
+    fn watch(&mut self, mut each_second: impl FnMut(&Learner)) -> u64 {
+        let mut played_us = 0;
+        while self.phase() == Phase::Playing {
+            assert!(played_us < 30_000_000, "{}", self.screen());
+            if played_us % 1_000_000 == 0 {
+                each_second(self);
+            }
+            app::tick(&mut self.0, TICK_US, &mut || false);
+            played_us += TICK_US;
+        }
+        played_us
+    }
+
+    fn screen(&self) -> String {
+        let mut buf = Buffer::empty(Rect::new(0, 0, self.0.size.0, self.0.size.1));
+        app::draw::draw(&self.0, buf.area, &mut buf);
+        let mut text = String::new();
+        for row in buf.area.rows() {
+            text.extend(row.positions().map(|at| buf[at].symbol()));
+            text.push('\n');
+        }
+        text
+    }
+
+    #[track_caller]
+    fn sees(&self, texts: &[&str]) {
+        let screen = self.screen();
+        let words = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+        for text in texts {
+            assert!(words.contains(text), "{text}\n{screen}");
+        }
+    }
+}
+
+fn has_failed_clients(session: &Session) -> bool {
+    session.signals().filter_map(Signal::raised).any(|finding| finding.grade == Severity::Failure)
+}
+
+fn solve(task: &str, (before, keys): (&str, &str), size: (u16, u16)) {
+    let mut learner = Learner::at(task, size);
+    learner.press(before);
+    learner.press(keys);
+    let played_us = learner.watch(|learner| {
+        learner.sees(&["GOAL", "FAULT", "ERROR", "FAILURE"]);
+        let told = learner.screen() + &app::draw::aloud(&learner.0);
+        assert!(!told.to_lowercase().contains("done"), "{told}");
+    });
+    assert!((4_000_000..20_000_000).contains(&played_us), "{task}: {played_us}");
+    learner.sees(&["✓ DONE", "FAULT", "ERROR", "FAILURE", "Enter why", "Space replay"]);
+    let has_failure = has_failed_clients(learner.lab().session());
+    assert_eq!(has_failure, !WITHOUT_FAILURE.contains(&task), "{task}");
+
+    let end = learner.lab().session().digest();
+    learner.press(" ");
+    assert!(learner.watch(|_| {}) >= 4_000_000, "{task}");
+    assert_eq!(
+        (learner.phase(), learner.lab().session().digest()),
+        (Phase::Reached, end),
+        "{task}"
+    );
+
+    learner.press("⏎");
+    app::tick(&mut learner.0, 0, &mut || false);
+    learner.sees(&["FAULT", "ERROR", "FAILURE", "Enter next"]);
+    assert_eq!(learner.screen().contains("None so far"), !has_failure, "{}", learner.screen());
+    assert!(!learner.lesson().is_over());
+    learner.press("⏎");
+    assert!(learner.lesson().is_over() && learner.lesson().tutor().passes(), "{task}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_task_tells_its_run_before_the_result_replays_it_and_ends_on_the_explanation() {
+    let cases = TASKS.into_iter().zip(SOLUTIONS).enumerate();
+    for (index, (task, keys)) in share(cases) {
+        solve(task, keys, SIZES[index % SIZES.len()]);
+    }
+}
+
+/// Asks the released tutor, which knows nothing of attempts, whether a command meets the goal.
+fn meets_goal(task: &str, command: RunCommand) -> bool {
+    let lesson = lessons::find(task).expect("it is built in").expect("it is valid");
+    let (mut tutor, mut session) = Tutor::begin(lesson, LessonProgress::default());
+    tutor.apply(&mut session, command).expect("the task is open");
+    tutor.due().is_some()
+}
+
+#[test]
+#[ignore = "slow"]
+fn any_fault_that_reaches_the_goal_counts_and_any_other_is_answered_in_ten_seconds() {
+    let mut cases = Vec::new();
+    for task in &TASKS[2..] {
+        for digit in Learner::at(task, SIZES[0]).lesson().offered_classes() {
+            let variants: Vec<_> = action::variants(digit).collect();
+            let variant = variants[cases.len() % variants.len()];
+            cases.push((*task, digit, (variants.len() > 1).then_some(variant.letter)));
+        }
+    }
+    for (task, digit, letter) in share(cases.into_iter()) {
+        let mut learner = Learner::at(task, SIZES[0]);
+        let start = learner.lab().session().digest();
+        learner.press(&String::from_iter([digit].into_iter().chain(letter)));
+        // The lab refuses a fault that has nothing to act on.
+        let Some((_, command)) = learner.lab().session().commands().last().cloned() else {
+            continue;
+        };
+        let played_us = learner.watch(|_| {});
+        let screen = learner.screen();
+        assert_eq!(learner.phase() == Phase::Reached, meets_goal(task, command), "{screen}");
+        if learner.phase() == Phase::Missed {
+            assert!(played_us <= 8_000_000, "{played_us}\n{screen}");
+            assert!(!screen.contains("has not happened that"), "{screen}");
+            learner.sees(&["Not the goal", "FAULT", "ERROR", "FAILURE", "Enter try again"]);
+            learner.press("⏎");
+            assert_eq!(
+                (learner.phase(), learner.lab().session().digest()),
+                (Phase::Choosing, start)
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn from_the_third_task_on_only_the_last_hint_names_the_keys() {
+    for (task, (_, keys)) in TASKS.into_iter().zip(SOLUTIONS).skip(2) {
+        let mut learner = Learner::at(task, SIZES[0]);
+        let LessonStep::Do(step) = learner.lesson().tutor().current_step().clone() else {
+            panic!("{task}")
+        };
+        let (premise, goal) = step.task.split_once("\n\n").expect("it has both");
+        learner.sees(&[premise, goal]);
+        assert!(learner.lesson().offered_classes().len() >= 2, "{task}");
+        let class = format!("({})", &keys[..1]);
+        let names_keys = |learner: &Learner| learner.screen().to_lowercase().contains("press ");
+        for _ in 0..2 {
+            assert!(!names_keys(&learner) && !learner.screen().contains(&class), "{task}");
+            learner.press("i");
+        }
+        assert!(!names_keys(&learner) && learner.screen().contains(&class), "{task}");
+        learner.press("i");
+        learner.sees(&[&format!("ress {}", &keys[..1])]);
+    }
+}
+
+#[test]
+fn a_task_offers_the_classes_taught_so_far_and_can_be_skipped() {
+    let mut learner = Learner::at("old-value", SIZES[0]);
+    assert_eq!(learner.lesson().offered_classes(), ['1', '2', '3', '4', '8']);
+    learner.press("→i");
+    learner.sees(&["HINT 1", "target (n2)", "n skip task"]);
+    learner.press("n");
+    learner.sees(&["The hierarchy of failure models"]);
+}
+
+#[test]
+fn a_solution_that_was_shown_plays_too_but_earns_no_tick() {
+    let mut learner = Learner::at("old-value", SIZES[0]);
+    learner.press("x");
+    assert!(learner.lab().session().in_past() && learner.phase() == Phase::Playing);
+    learner.press("x");
+    learner.sees(&["SHOWN", "stale read"]);
+    learner.press("⏎⏎");
+    assert!(learner.lesson().is_over() && !learner.lesson().tutor().passes());
+    // Going back shows the same run again.
+    learner.press("⌫x");
+    assert_eq!(learner.phase(), Phase::Reached);
+    assert!(learner.lesson().page.offers.iter().any(|offer| offer.input == Input::Next));
+}
+
+#[test]
+fn the_first_task_shows_the_lost_write_in_the_words_of_its_lesson() {
+    let mut learner = Learner::at(TASKS[0], SIZES[0]);
+    let mut seen = learner.screen();
+    for keys in ["2", "⏎2"] {
+        learner.press(keys);
+        learner.watch(|learner| seen += &learner.screen());
+        seen += &learner.screen();
+    }
+    learner.sees(&["memory B → A", "disk A", "ERROR server lost B", "FAILURE stale read"]);
+    learner.press("⏎");
+    app::tick(&mut learner.0, 0, &mut || false);
+    learner.sees(&["write B", "value A"]);
+    seen += &learner.screen();
+    for untaught in ["raft", "term ", "crash-recovery", "fsync", "quorum", "log ", "linearizab"] {
+        assert!(!seen.to_lowercase().contains(untaught), "{untaught}\n{seen}");
+    }
+}
+
+#[test]
+fn the_task_on_two_phase_commit_opens_without_a_node_in_doubt() {
+    let learner = Learner::at("leave-them-waiting", SIZES[0]);
+    learner.sees(&["HEALTHY"]);
+    assert_eq!(learner.screen().matches("in doubt").count(), 1, "only the goal says so");
+}
