@@ -26,6 +26,7 @@ mod picture_tests;
 pub(crate) mod player;
 mod recorder;
 pub(crate) mod retry;
+mod retry_links;
 mod runs;
 pub(crate) mod script;
 mod series;

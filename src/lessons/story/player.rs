@@ -344,8 +344,9 @@ impl Player {
         self.progress.retry_results(self.attempt).into_iter().rev().take_while(|it| *it).count()
     }
 
-    pub fn has_retried(&self) -> bool {
-        !self.progress.retry_results(self.attempt).is_empty()
+    /// Returns the number of questions that have been answered in the attempt's retry.
+    pub fn retry_answers(&self) -> usize {
+        self.progress.retry_results(self.attempt).len()
     }
 
     pub fn record_retry(&mut self, is_right: bool) {

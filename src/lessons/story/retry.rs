@@ -1,18 +1,19 @@
 //! The second chance at a lesson of the course.
 //!
 //! The lesson has shown the answers to its own questions, so a retry asks those of the review's bank,
-//! in turn. It takes one right answer for each that the attempt fell short by, without a wrong one
-//! between them.
+//! starting with the points that were missed. It takes one right answer for each that the attempt fell
+//! short by, without a wrong one between them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::Story;
 use super::format::{Beat, Choice, Step};
 use super::player::Player;
+use super::{Story, retry_links};
 use crate::lessons::format::{self as released, LessonStep};
 use crate::lessons::tutor::shuffle_options;
 use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary, review_plan};
+use crate::sim::collections::Sort;
 use crate::sim::rng::mix;
 
 /// Returns whether the bank has questions on the lesson with this name.
@@ -26,8 +27,19 @@ fn terms(lessons: &[(&str, &str)]) -> BTreeSet<&'static str> {
     bold.filter_map(|it| Some(&*glossary::find(it)?.name)).collect()
 }
 
-/// Lists the bank's questions on a lesson, except those that use a term of a later one.
-fn questions(lesson: &str) -> Vec<&'static LessonStep> {
+/// Lists the bank's questions on the points that were missed: the nearest on each, then the next.
+fn on_missed_points(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
+    let mut ranked = Vec::new();
+    for (beat, _) in player.missed() {
+        ranked.extend(retry_links::same_point(lesson, beat).iter().copied().enumerate());
+    }
+    ranked.order_by_key(|(rank, _)| *rank);
+    let bank = &review_plan::bank().beats;
+    ranked.iter().filter_map(|(_, name)| bank.iter().find(|step| step.name() == *name)).collect()
+}
+
+/// Lists the questions of a retry in order, except those that use a term of a later lesson.
+pub(super) fn questions(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
     let taught = LESSONS[..COURSE].iter().position(|it| it.0 == lesson).map_or(0, |it| it + 1);
     let untaught = &terms(&LESSONS[taught..COURSE]) - &terms(&LESSONS[..taught]);
     let is_fair = |step: &&LessonStep| {
@@ -39,7 +51,9 @@ fn questions(lesson: &str) -> Vec<&'static LessonStep> {
             glossary::terms_used_in(text).iter().all(|it| !untaught.contains(&*it.name))
         })
     };
-    review_plan::questions(lesson).filter(is_fair).collect()
+    let mut listed = BTreeSet::new();
+    let all = on_missed_points(lesson, player).into_iter().chain(review_plan::questions(lesson));
+    all.filter(is_fair).filter(|step| listed.insert(step.name())).collect()
 }
 
 fn beat(step: &LessonStep) -> Option<Beat> {
@@ -64,8 +78,9 @@ fn beat(step: &LessonStep) -> Option<Beat> {
 
 /// Returns the next question on a failed lesson, as a lesson of one beat.
 pub(crate) fn next_question(name: &str, lesson: &Player) -> Option<Player> {
-    let (all, asked) = (questions(name), lesson.progress.retry_count());
-    let mut question = all[asked.checked_rem(all.len())?].clone();
+    let all = questions(name, lesson);
+    let mut question = all[lesson.retry_answers().checked_rem(all.len())?].clone();
+    let asked = lesson.progress.retry_count();
     // One order for all learners would favour some position, so it depends on their answers.
     let choices = lesson.progress.answers.values().filter_map(|it| it.choice);
     shuffle_options(&mut question, choices.fold(asked as u64, |seed, it| mix(seed) ^ it as u64));

@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use super::format::{Beat, Choice};
 use super::player::Player;
-use super::{Story, markup, read, runs};
+use super::retry_links::{LINKS, same_point};
+use super::{Story, markup, read, retry, runs};
 
 use crate::lab::scenario::overrides;
 use crate::lab::{RunCommand, Session};
 use crate::lessons::format::LessonStep;
+use crate::lessons::progress::Answer;
 
 use crate::lessons::{
     COURSE, LESSONS, LessonProgress, Progress, START, after_exercise, lint, review_plan,
@@ -299,7 +301,7 @@ fn each_lesson_has_five_retry_questions_that_no_rule_predicts() {
         finish(&mut lesson, knows);
         let mut texts: BTreeSet<String> = story.beats().map(|it| it.1.text()).collect();
         for _ in 0..5 {
-            let question = super::retry::next_question(name, &lesson).expect(name);
+            let question = retry::next_question(name, &lesson).expect(name);
             let Beat::Ask { options, .. } = question.beat() else { panic!("{name}") };
             repeats.extend((!texts.insert(question.beat().text())).then_some(*name));
             all.push(options.clone());
@@ -308,6 +310,60 @@ fn each_lesson_has_five_retry_questions_that_no_rule_predicts() {
     }
     assert_eq!(repeats, [""; 0]);
     assert_no_rule_predicts(&all);
+}
+
+/// Returns a player in whose attempt only these questions were missed.
+fn having_missed(story: &Arc<Story>, missed: &[&Beat]) -> Player {
+    let mut progress = LessonProgress::default();
+    for (_, beat) in story.beats().filter(|(_, beat)| beat.is_scored()) {
+        let answer = Answer { right: !missed.contains(&beat), ..Answer::default() };
+        progress.record_answer(1, &beat.key().expect("it is a question"), &answer);
+    }
+    Player::resume(story.clone(), progress)
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_retry_starts_with_the_point_that_was_missed() {
+    let mut scored = 0;
+    for ((name, _), story) in LESSONS.iter().zip(course()) {
+        for (_, beat) in story.beats().filter(|(_, beat)| beat.is_scored()) {
+            let linked = same_point(name, beat);
+            assert!(!linked.is_empty(), "{name} has no link for {}", beat.text());
+            let mut lesson = having_missed(&story, &[beat]);
+            for expected in linked {
+                let question = retry::next_question(name, &lesson).expect(name);
+                let Beat::Ask { name: asked, .. } = question.beat() else { panic!("{name}") };
+                assert_eq!(asked, expected, "{name}: is it in the bank, and are its terms taught?");
+                lesson.record_retry(false);
+            }
+            scored += 1;
+        }
+    }
+    assert_eq!(scored, LINKS.len(), "a link names no scored question");
+}
+
+#[test]
+fn a_retry_asks_about_each_missed_point_before_it_returns_to_one() {
+    let (name, text) = LESSONS[5];
+    let story = story(name, text);
+    let scored = story.beats().map(|(_, beat)| beat).filter(|beat| beat.is_scored());
+    let missed: Vec<&Beat> = scored.skip(1).collect();
+    let questions = retry::questions(name, &having_missed(&story, &missed));
+    let names: Vec<&str> = questions.into_iter().map(LessonStep::name).collect();
+    assert_eq!(names[..4], ["06-tcp", "06-between", "06-count", "06-name-the-class"]);
+    assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
+}
+
+#[test]
+fn every_reply_teaches_the_change_that_undoes_itself() {
+    let (name, text) = LESSONS[COURSE - 1];
+    let story = story(name, text);
+    let asks = |beat: &&Beat| beat.key().is_some_and(|key| key == "beat:prevent");
+    let beat = story.beats().map(|(_, beat)| beat).find(asks).expect("the lesson asks it");
+    for (choice, reply) in beat.choices() {
+        assert!(reply.contains("undo a change by themselves"), "{choice}");
+    }
 }
 
 #[test]

@@ -48,21 +48,28 @@ fn offers(screen: &LessonScreen) -> Vec<String> {
     exercises.chain(moments).zip(1..).map(|(title, key)| format!("{key} {title}")).collect()
 }
 
-/// Says where `Enter` leads, unless that is the next lesson.
-fn next_step(screen: &LessonScreen) -> Option<(&'static str, String)> {
+/// Says what it takes to pass, unless the lesson is passed.
+fn retry_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
     let player = &screen.player;
     if player.passes() {
-        let task = lessons::task_after(&screen.name)?;
-        let title = builtin::field(LESSONS.iter().find(|it| it.0 == task)?.1, "title")?;
-        return Some(("Your turn", format!("{title}. You inject the fault yourself.")));
+        return None;
     }
+    let has_retried = player.retry_answers() > 0;
     let text = match player.shortfall() - player.streak() {
         _ if !retry::has_questions(&screen.name) => "Answer the missed questions again.".to_owned(),
+        1 if !has_retried => "Answer a new question about what you missed.".to_owned(),
         1 => "To pass, get one other question right.".to_owned(),
         count => format!("To pass, get {count} other questions right in a row."),
     };
-    let has_missed = player.has_retried() && player.streak() == 0;
+    let has_missed = has_retried && player.streak() == 0;
     Some(("Retry", if has_missed { format!("You missed the last one. {text}") } else { text }))
+}
+
+fn task_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
+    let task = lessons::task_after(&screen.name)?;
+    let (_, source) = LESSONS.iter().find(|(name, _)| *name == task)?;
+    let title = builtin::field(source, "title")?;
+    Some(("Your turn", format!("{title}. You inject the fault yourself.")))
 }
 
 /// Lists each label with its text.
@@ -76,6 +83,9 @@ pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
         0 => ("Done", story.goal.clone()),
         _ if screen.player.shortfall() == 0 => ("Passed", format!("{result} {}", story.goal)),
         _ if screen.player.passes() => ("Passed", format!("You passed the retry. {}", story.goal)),
+        _ if screen.player.shortfall() == 1 => {
+            ("Almost there", format!("One more question to pass. You got {result}"))
+        }
         _ => ("Not passed", format!("{result} You need {}.", story.pass_mark())),
     };
     let missed = (!screen.player.passes()).then(|| ("Missed", missed(screen)));
@@ -84,7 +94,8 @@ pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
     let incident = story.incident.as_deref().and_then(incidents::find);
     let all = [
         Some(verdict),
-        next_step(screen),
+        retry_offer(screen),
+        task_offer(screen),
         missed,
         story.takeaway.clone().map(|it| ("Remember", it)),
         Some(("Terms", story.terms().join(", "))).filter(|it| !it.1.is_empty()),

@@ -37,6 +37,12 @@ impl LessonScreen {
         lessons::exercise_after(&self.name)
     }
 
+    /// Returns the command that opens the task from the last page. A retry comes before the task, so
+    /// skipping the retry leads there.
+    fn task_command(&self) -> Command {
+        if self.player.passes() { Command::OPEN } else { Command::Skip }
+    }
+
     fn perform_at_end(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         let open = |name: &str| vec![Request::Close, Request::Open(Start::Lesson(name.to_owned()))];
         Some(match command {
@@ -44,7 +50,11 @@ impl LessonScreen {
                 self.begin_retry();
                 Vec::new()
             }
-            Command::OPEN if let Some(task) = lessons::task_after(&self.name) => open(task),
+            _ if command == self.task_command()
+                && let Some(task) = lessons::task_after(&self.name) =>
+            {
+                open(task)
+            }
             Command::OPEN | Command::Skip => {
                 self.next_lesson().map_or_else(|| vec![Request::Close], open)
             }
@@ -175,16 +185,14 @@ impl Commands for LessonScreen {
             let next = if self.next_lesson().is_some() { "next lesson" } else { "finish" };
             let (leave, has_failed) = ("Leaves this lesson.", !player.passes());
             let offers = player.story.exercises.len() + player.story.moments.len();
-            let first = if has_failed {
-                Some(Offer::new(&[Command::OPEN], "retry", "Asks only what you need to pass."))
-            } else {
-                let task = Offer::new(&[Command::OPEN], "your turn", "Opens this lesson's task.");
-                lessons::task_after(&self.name).map(|_| task)
-            };
-            let onwards = if first.is_some() { Command::Skip } else { Command::OPEN };
+            let has_task = lessons::task_after(&self.name).is_some();
+            let retry = Offer::new(&[Command::OPEN], "retry", "Asks only what you need to pass.");
+            let task = Offer::new(&[self.task_command()], "your turn", "Opens this lesson's task.");
+            let onwards = if has_failed || has_task { Command::Skip } else { Command::OPEN };
             vec![
-                first,
-                Some(Offer::new(&[onwards], next, leave)),
+                has_failed.then_some(retry),
+                has_task.then_some(task),
+                (!has_failed || !has_task).then(|| Offer::new(&[onwards], next, leave)),
                 has_failed.then(|| Offer::of(Command::RestartStep, "read again")),
                 (offers > 0).then(|| {
                     Offer::new(

@@ -168,6 +168,34 @@ fn a_retry_asks_other_questions_also_after_quitting() {
 
 #[test]
 #[ignore = "slow"]
+fn one_answer_short_the_last_page_offers_one_more_question_and_the_task() {
+    let mut state = reopen("no-answer");
+    while !player(&state).is_over {
+        let knows = player(&state).beat().key().is_none_or(|key| key != "beat:tcp");
+        answer(&mut state, knows);
+        press(&mut state, "\n");
+    }
+    let page = screen(&mut state);
+    for text in ["One more question", "Your turn", "Enter retry", "x your turn"] {
+        assert!(page.contains(text), "{text}\n{page}");
+    }
+    assert!(!page.contains("Not passed") && !page.contains("next lesson"), "{page}");
+    press(&mut state, "x");
+    assert_eq!(guide(&state).name, "applied-twice");
+    assert!(!SAVED.with_borrow(LessonProgress::is_passed));
+
+    state = reopen("no-answer");
+    press(&mut state, "\n");
+    assert!(screen(&mut state).contains("TCP"));
+    answer(&mut state, true);
+    press(&mut state, "\n");
+    let page = screen(&mut state);
+    assert!(page.contains("Enter your turn") && page.contains("x next lesson"), "{page}");
+    assert!(SAVED.with_borrow(LessonProgress::is_passed));
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_lesson_that_resumes_earlier_says_so_wherever_it_was_left() {
     for name in ["fault-error-failure", "restarted"] {
         SAVED.take();
