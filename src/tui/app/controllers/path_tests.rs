@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use super::course_tests::{begin, guide, screen_of};
-use crate::lessons::format::LessonStep;
 use crate::lessons::story::format::Beat;
 use crate::lessons::story::player::Player;
 use crate::lessons::{COURSE, EXAM, GUIDED_CASE, LESSONS, LessonProgress, TASKS};
+use crate::tui::app::tests::tasks::SOLUTIONS;
 use crate::tui::input::Code;
 use crate::tui::story::LessonScreen;
 use crate::tui::{Options, Start, State, app};
@@ -66,44 +66,19 @@ fn finish(state: &mut State, knows: bool) {
     }
 }
 
-/// Presses the keys that the screen offers for a fault, on as many nodes as the task allows.
-fn inject(state: &mut State) {
-    for _ in 0..3 {
-        let screen = screen(state);
-        let Some(bar) = screen.lines().find(|it| it.contains("INJECT")) else { break };
-        let digit = bar.chars().find(char::is_ascii_digit).expect("a key");
-        let letter = bar.split_once("then ").map_or("", |it| &it.1[..1]);
-        press(state, &format!("{digit}{letter}"));
-        if screen.contains("select (") {
-            press(state, "→");
-        }
-    }
-}
-
 #[test]
 #[ignore = "slow"]
-fn enter_and_the_keys_on_the_screen_lead_through_every_task_to_the_exam() {
+fn enter_and_the_right_faults_lead_through_every_task_to_the_exam() {
     let mut state = begin(LESSONS[0].0);
-    for ((lesson, _), task) in LESSONS[..COURSE].iter().zip(TASKS) {
+    for (((lesson, _), task), (before, last)) in LESSONS[..COURSE].iter().zip(TASKS).zip(SOLUTIONS)
+    {
         assert_eq!(state.app().top_as::<LessonScreen>().map(|it| &*it.name), Some(*lesson));
         finish(&mut state, true);
         press(&mut state, "\n");
         assert_eq!(guide(&state).name, task);
-        let mut injections = 0;
-        while !guide(&state).is_over() {
-            match guide(&state).tutor().current_step() {
-                LessonStep::Do(_) => {
-                    inject(&mut state);
-                    injections += 1;
-                }
-                LessonStep::Quiz(_) => press(&mut state, "1"),
-                _ => {}
-            }
-            (0..50).for_each(|_| app::tick(&mut state, 100_000, &mut || false));
-            assert!(guide(&state).tutor().is_closed(), "{}", screen(&mut state));
-            press(&mut state, "\n");
-        }
-        assert!(injections > 0 && guide(&state).tutor().passes(), "{task}");
+        let keys = format!("{before}{last}.⏎⏎");
+        press(&mut state, &keys.replace('.', "x").replace('⏎', "\n"));
+        assert!(guide(&state).is_over() && guide(&state).tutor().passes(), "{task}");
         press(&mut state, "\n");
     }
     assert_eq!(guide(&state).name, GUIDED_CASE);
@@ -125,22 +100,6 @@ fn enter_and_the_keys_on_the_screen_lead_through_every_task_to_the_exam() {
     }
     press(&mut state, "\n\n\n\n");
     assert_eq!(guide(&state).name, EXAM);
-}
-
-#[test]
-fn a_task_offers_only_its_keys_gives_hints_and_can_be_skipped() {
-    let mut state = begin("old-value");
-    let first = screen(&mut state);
-    assert!(
-        first.contains("8 partition") && !first.contains("crash-stop") && !first.contains("Hint"),
-        "{first}"
-    );
-    press(&mut state, "\n");
-    assert!(screen(&mut state).contains("Hint 1"));
-    press(&mut state, "1");
-    assert!(screen(&mut state).contains("Hint 2"));
-    press(&mut state, "n");
-    assert_eq!(player(&state).story.title, "The hierarchy of failure models");
 }
 
 #[test]

@@ -14,7 +14,7 @@ mod routes;
 mod stage;
 mod stories;
 mod subjects;
-mod tasks;
+pub(super) mod tasks;
 mod tour_tests;
 mod waiting;
 mod witness;

@@ -18,7 +18,7 @@ const TICK_US: u64 = 100_000;
 const SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 /// The keys for each task's last injection, and those that lead up to it. `→` is the arrow, `⏎` is
 /// Enter, and `.` waits for the result.
-const SOLUTIONS: [(&str, &str); 14] = [
+pub(in crate::tui::app) const SOLUTIONS: [(&str, &str); 14] = [
     ("2.⏎", "2"),
     ("1x⏎1.1.", "1"),
     ("", "4p"),
@@ -170,7 +170,7 @@ fn any_fault_that_reaches_the_goal_counts_and_any_other_is_answered_in_ten_secon
             cases.push((*task, digit, (variants.len() > 1).then_some(variant.letter)));
         }
     }
-    for (task, digit, letter) in share(cases.into_iter()) {
+    for (task, digit, letter) in share(cases) {
         let mut learner = Learner::at(task, SIZES[0]);
         let start = learner.lab().session().digest();
         learner.press(&String::from_iter([digit].into_iter().chain(letter)));
