@@ -390,6 +390,17 @@ impl<'a> Excerpt<'a> {
         Some(last)
     }
 
+    /// If a retry has brought back the value that `read` returns, adds the attempts of that write.
+    pub fn add_repeated_write(&mut self, read: EventId) {
+        let session = self.session;
+        if let Some(again) =
+            session.record(read).and_then(|read| super::repeated_write::before(session, read))
+            && let Topic::Request(client, serial) = topics::of(session, again.id)
+        {
+            self.add_attempts((client, serial), again.id);
+        }
+    }
+
     /// Adds one record and nothing else. Returns the record that stands for it in the chart.
     pub fn add_alone(&mut self, id: EventId) -> Option<EventId> {
         let record = self.session.record(id)?;

@@ -7,6 +7,7 @@ pub(crate) mod key_events;
 pub(crate) mod node_states;
 pub mod pair_sends_and_deliveries;
 pub mod received_messages;
+pub(crate) mod repeated_write;
 pub mod service_traffic;
 pub(crate) mod standing;
 pub(crate) mod topics;

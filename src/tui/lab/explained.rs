@@ -97,6 +97,7 @@ impl Explained {
         let mut shared = Excerpt::new(session);
         brief.witnesses.iter().for_each(|id| _ = shared.add_event(*id, false));
         shared.add_rival_writes(&brief.witnesses);
+        shared.add_repeated_write(finding.event);
         let events: Vec<_> = exhibits
             .clone()
             .map(|it| is_shared(it).then(|| add(&mut shared, it, false)).flatten())

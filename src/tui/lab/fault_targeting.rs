@@ -125,6 +125,11 @@ impl Lab {
     /// refused, is latent or had a side effect.
     pub fn inject(&mut self, variant: &Variant) -> Option<String> {
         let (mut target, scenario) = (self.target(), self.session.scenario());
+        if scenario.nodes == 1 && variant.takes.contains(&TargetKind::Link) {
+            return Some(
+                "That fault needs a link between two nodes, and there is only one.".to_owned(),
+            );
+        }
         // A fault on a link needs concrete endpoints, so replace the target "the leader" with the
         // node that leads now. So does a split, if the leader's followers include a lock service.
         let needs_address = variant.takes.contains(&TargetKind::Link)

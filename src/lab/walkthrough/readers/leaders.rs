@@ -31,7 +31,10 @@ pub(super) fn forked_log(trace: &Trace<'_>) -> Events {
         let copies: Vec<&Record> =
             copies.filter(|it| it.who.is_some_and(|node| trace.is_correct(node))).collect();
         let (last, value) = (copies.last()?, name(entry)?);
-        let leader = trace.trigger(last).map(|it| it.from).filter(|it| !trace.is_correct(*it))?;
+        let leader = trace
+            .trigger(last)
+            .map(|message| message.from)
+            .filter(|from| from.is_node() && !trace.is_correct(*from))?;
         let to = distinct(copies.iter().filter_map(|it| it.who));
         (to.len() + 1 >= trace.cluster.voting.as_ref()?.needed).then_some(())?;
         Some((trace.event(last, Fact::Replicates { slot, value, to })?.by(leader), slot, value))

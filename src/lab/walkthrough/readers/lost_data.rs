@@ -1,10 +1,11 @@
 //! The usual ways in which a fault leads to a stale read or a lost write.
 
+use super::Events;
 use super::failover::{Failover, next_leader};
-use super::{Events, clients};
 use crate::faults::FaultSpec;
 use crate::lab::assessment::properties;
 use crate::lab::following::Topic;
+use crate::lab::trace_queries::repeated_write;
 use crate::lab::walkthrough::fact::{Comeback, Missed};
 use crate::lab::walkthrough::trace::Trace;
 use crate::lab::walkthrough::{Fact, KeyEvent};
@@ -12,8 +13,8 @@ use crate::oracles::Finding;
 use crate::oracles::errors::stale_write;
 use crate::oracles::failures::durable;
 use crate::sim::{
-    Awaited, ClientReport, CrashDurability, DecisionKind as D, EventKind, Op, Outcome,
-    ProcessState, ProtocolEvent as P, Record,
+    Awaited, CrashDurability, DecisionKind as D, EventKind, Outcome, ProcessState,
+    ProtocolEvent as P, Record,
 };
 
 /// Reads the whole story, if the first `violation` is part of one of these.
@@ -23,7 +24,7 @@ pub(super) fn story(trace: &Trace<'_>, violation: &Finding) -> Events {
     }
     let read = trace.session.record(violation.event)?;
     let mut events = unfenced_write(trace, read)
-        .or_else(|| repeated_write(trace, read))
+        .or_else(|| undone_write(trace, read))
         .or_else(|| stale_leader(trace, read))?;
     events.push(violates(trace, violation)?);
     Some(events)
@@ -35,8 +36,11 @@ fn violates(trace: &Trace<'_>, finding: &Finding) -> Option<KeyEvent> {
 
 /// The primary loses its lease to another, and a replica accepts its write all the same.
 fn unfenced_write(trace: &Trace<'_>, read: &Record) -> Events {
+    let server = trace.trigger(read)?.from;
     let write = trace.violations().find(|finding| {
-        properties::is(finding, &[&stale_write::KIND]) && finding.event < read.id
+        let record = trace.session.record(finding.event);
+        properties::is(finding, &[&stale_write::KIND])
+            && record.is_some_and(|record| record.id < read.id && record.who == Some(server))
     })?;
     let mut decisions = trace.since_fault().up_to(read).decisions();
     let (freed, timeout) = decisions
@@ -50,20 +54,19 @@ fn unfenced_write(trace: &Trace<'_>, read: &Record) -> Events {
 }
 
 /// A retry is applied again, and the read returns its value.
-fn repeated_write(trace: &Trace<'_>, read: &Record) -> Events {
-    let events = clients::lost_response(trace)?;
-    let again = events.last()?;
-    let EventKind::Client(ClientReport::Returned { outcome, .. }) = read.what else {
-        return None;
-    };
-    let is_its_value = trace.all().iter().any(|record| match record.what {
-        EventKind::Client(ClientReport::Called { op: Op::Write { value, .. }, .. }) => {
-            outcome == Outcome::Read(Some(value)) && trace.topic(record) == again.topic
-        }
-        _ => false,
-    });
-    let is_cause = again.fact == Fact::Decision(D::AppliesAgain) && again.record < read.id;
-    (is_cause && is_its_value).then_some(events)
+fn undone_write(trace: &Trace<'_>, read: &Record) -> Events {
+    let again = repeated_write::before(trace.session, read)?;
+    let topic = trace.topic(again);
+    let request = trace.requests.get(topic)?;
+    let attempt = request.retries.iter().rfind(|attempt| attempt.record.id < again.id)?;
+    let lost = trace.since_fault().up_to(attempt.record).lost().find(|message| {
+        message.detail.answers() == Some(Outcome::Written) && trace.topic(message.record) == topic
+    })?;
+    Some(vec![
+        trace.showing(lost, Fact::LosesResponse { client: lost.to }),
+        trace.showing(*attempt, Fact::Retries),
+        trace.prompted(again, Fact::Decision(D::AppliesAgain))?,
+    ])
 }
 
 /// Another leader takes over and commits a request, and then the old one serves the read.

@@ -7,6 +7,7 @@ use crate::lab::text::values::ValueNames;
 use crate::lab::text::{decisions, findings};
 use crate::lab::walkthrough::fact::{Comeback, Defeat, Harm, Missed};
 use crate::lab::walkthrough::{Fact, KeyEvent};
+use crate::oracles::Finding;
 use crate::oracles::failures::durable;
 use crate::oracles::finding::{format_count, format_rounded};
 use crate::sim::names::Name;
@@ -14,6 +15,20 @@ use crate::sim::{Address, EventId, Span};
 
 const fn ending(commits: bool) -> &'static str {
     if commits { "commit" } else { "abort" }
+}
+
+/// The longest sentence that fits beside the headline of a small screen.
+const SENTENCE_MAX: usize = 100;
+
+/// Words a violation. The point of a stale read or a lost write is what a client had been told.
+fn violation(session: &Session, finding: &Finding) -> String {
+    if properties::is_bad_read(finding) || properties::is(finding, &[&durable::KIND]) {
+        let statement = findings::said(session, finding, &ValueNames::of_run(session)).statement;
+        if statement.len() <= SENTENCE_MAX {
+            return statement;
+        }
+    }
+    findings::headline(&session.evidence(finding))
 }
 
 /// Words an event, without a capital or a full stop.
@@ -41,13 +56,7 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
             lacking(without)
         ),
         F::Rejected => format!("{who}'s request is rejected"),
-        // What a client was told is the point of such a failure, and its headline leaves that out.
-        F::Violates(finding)
-            if properties::is_bad_read(finding) || properties::is(finding, &[&durable::KIND]) =>
-        {
-            findings::said(session, finding, &ValueNames::of_run(session)).statement
-        }
-        F::Violates(finding) => findings::headline(&session.evidence(finding)),
+        F::Violates(finding) => violation(session, finding),
 
         F::Hit { sent, from, to, harm } => hit(session, *sent, [*from, *to], *harm),
         F::WaitsForDisk => format!("{who} has to store a write, and waits for its disk"),

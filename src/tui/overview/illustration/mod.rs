@@ -49,6 +49,7 @@ fn messages(session: &Session, step: &KeyEvent) -> Option<Diagram> {
             pointers.extend(excerpt.add_attempts((client, serial), step.record));
         }
         (_, Fact::Violates(finding)) => {
+            excerpt.add_repeated_write(finding.event);
             pointers.extend(excerpt.add_event(step.record, false));
             for witness in finding.evidence.iter().rev() {
                 pointers.extend(excerpt.add_event(*witness, false));
