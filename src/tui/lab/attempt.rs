@@ -53,6 +53,8 @@ pub(crate) struct Attempt {
     is_replay: bool,
     /// The part of the goal that the run has missed.
     pub unmet: Option<Predicate>,
+    /// The sentence on what the latest fault has done instead.
+    pub effect: String,
     /// The pictures that the first task has in place of the lab's.
     pub frames: Vec<Picture>,
 }
@@ -159,9 +161,10 @@ impl Lab {
         self.event = None;
     }
 
-    /// Plays the attempt again from the start of the task.
+    /// Plays the attempt again, from just before the learner's latest command.
     pub(crate) fn replay_attempt(&mut self) {
-        let (Some(start), Some(attempt)) = (self.task_start(), self.attempt_mut()) else { return };
+        let Some(attempt) = self.attempt_mut() else { return };
+        let start = Instant(attempt.acted_at.0.saturating_sub(1));
         attempt.phase = Phase::Playing;
         attempt.is_replay = true;
         attempt.played_us = 0;
@@ -176,15 +179,12 @@ impl Lab {
         self.refresh();
     }
 
-    fn task_start(&self) -> Option<Instant> {
-        let lesson = self.leading_lesson()?;
-        let (index, _) = lesson.course_task()?;
-        Some(lesson.tutor().start_of_step(index))
-    }
-
     fn record_frames(&mut self) {
-        let lesson = self.leading_lesson().filter(|lesson| lesson.is_first_task());
-        let (Some(_), Some(start)) = (lesson, self.task_start()) else { return };
+        let Some(lesson) = self.leading_lesson().filter(|lesson| lesson.is_first_task()) else {
+            return;
+        };
+        let Some((index, _)) = lesson.course_task() else { return };
+        let start = lesson.tutor().start_of_step(index);
         let frames = course_task::first_frames(&self.session, start);
         if let Some(attempt) = self.attempt_mut() {
             attempt.frames = frames;
@@ -280,9 +280,16 @@ impl Lab {
     }
 
     fn move_verdict_to_goal(&mut self) {
-        if let Some(at) = self.goal_time().filter(|_| self.story_of_attempt().is_some()) {
-            self.pacing.narrator.move_verdict(at);
-        }
+        let (Some(attempt), Some(_)) = (self.attempt(), self.story_of_attempt()) else { return };
+        let at = match attempt.outlook {
+            Some(Outlook::Reaches(at)) => at,
+            // The long wait for a detector's verdict would flatten its chart.
+            Some(Outlook::Misses(_)) if self.session.facts().acts_over_seconds => {
+                attempt.acted_at + VERDICT_PERIOD
+            }
+            _ => return,
+        };
+        self.pacing.narrator.move_verdict(at);
     }
 
     /// Goes to the result at once.
@@ -312,6 +319,7 @@ impl Lab {
     }
 
     fn conclude_attempt(&mut self) {
+        let effect = self.effect_of_attempt();
         let Some(lesson) = &mut self.guide else { return };
         lesson.tutor.judge(&self.session);
         let phase = match lesson.tutor().faults_left(&self.session) {
@@ -322,6 +330,7 @@ impl Lab {
         let unmet_now = lesson.tutor().unmet_parts(&self.session);
         let Some(attempt) = &mut lesson.attempt else { return };
         attempt.phase = phase;
+        attempt.effect = effect;
         attempt.unmet = match &attempt.outlook {
             Some(Outlook::Misses(never)) => telling_part(never, &unmet_now),
             _ => unmet_now.into_iter().next(),

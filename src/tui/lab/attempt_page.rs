@@ -1,25 +1,42 @@
 //! The text and the keys of a task of the course, in each phase of an attempt.
 
+use super::Lab;
 use super::attempt::{Attempt, Phase};
 use super::lesson_controller::LessonController;
+use crate::faults;
 use crate::lab::Session;
+use crate::lab::assessment::Assessment;
+use crate::lab::walkthrough::{Containment, wording};
 use crate::lessons::conditions::predicate::{LifeName, StageName};
 use crate::lessons::page_content::{Block, Offer, Reply};
 use crate::lessons::{Input, Predicate};
 use crate::oracles::display_names;
+use crate::oracles::errors::atomic_commit::in_doubt;
+use crate::oracles::failures::{available, windowed_slos};
 use crate::oracles::progress::consensus_progress;
-use crate::tui::widgets::styled_row::capitalised;
+use crate::tui::widgets::assessment_text;
+
+/// Says that a property is not violated. Some violations are a matter of degree, and the picture may
+/// show a little of them.
+fn missing_violation(id: &str) -> String {
+    let plain = [
+        (consensus_progress::KIND.property, "the service has not stopped"),
+        (in_doubt::IN_DOUBT_PROPERTY.kind.property, "each doubt ends after a moment"),
+        (windowed_slos::SERVED.property, "most requests are still served"),
+        (available::KIND.property, "no request has failed"),
+    ];
+    if let Some((_, clause)) = plain.into_iter().find(|(own, _)| *own == id) {
+        return clause.to_owned();
+    }
+    let names = display_names::all().find(|names| names.id == id);
+    format!("there is no {}", names.map_or(id, |names| names.violation))
+}
 
 /// Says that a part of a goal does not hold.
 fn unmet(part: &Predicate) -> String {
     let clause = match part {
-        Predicate::Found(id) if id == consensus_progress::KIND.property => {
-            "the service has not stopped".to_owned()
-        }
-        Predicate::Found(id) => {
-            let names = display_names::all().find(|names| names.id == id);
-            format!("the run has no {}", names.map_or(id.as_str(), |names| names.violation))
-        }
+        Predicate::Found(id) => missing_violation(id),
+        Predicate::Any(parts) if !parts.is_empty() => return unmet(&parts[0]),
         Predicate::Not(broken) => match &**broken {
             Predicate::Life { who, is: LifeName::Down } | Predicate::Returned(who) => {
                 format!("{who} has crashed")
@@ -36,11 +53,40 @@ fn unmet(part: &Predicate) -> String {
         Predicate::Judged { node, healthy: false } => format!("{node} still counts as healthy"),
         other => format!("it has not happened that {other}"),
     };
-    capitalised(&clause) + "."
+    format!("Not the goal: {clause}.")
 }
 
 fn offer(input: Input, key: &str, does: &'static str) -> Offer {
     Offer { input, key: key.to_owned(), does }
+}
+
+impl Lab {
+    /// Says how far the latest fault has got on the way to a failure.
+    pub(super) fn effect_of_attempt(&self) -> String {
+        let run = Assessment::with_scene(&self.session, &self.scene);
+        let Some(fault) = run.faults.last() else { return String::new() };
+        if self.leading_lesson().is_some_and(LessonController::is_first_task) {
+            return String::new();
+        }
+        let containment = Containment::of(&run, self.subject().steps());
+        let error = run.error().cloned().or_else(|| run.direct_error());
+        let effect = match (run.failure(), containment, error) {
+            _ if fault.activated.is_none() => "has had no effect: it is latent".to_owned(),
+            (Some(failure), ..) => {
+                let text = assessment_text::failure(&run, failure, &run.current.requests);
+                let size = text.details.into_iter().next().unwrap_or(text.name);
+                format!("led to a failure ({size})")
+            }
+            (None, Some(containment), _) if containment != Containment::Unseen => {
+                format!("was contained {}", wording::containment(&self.session, containment))
+            }
+            (None, _, Some(error)) => {
+                format!("led only to an error ({})", assessment_text::error(&run, &error).name)
+            }
+            (None, _, None) => "has done no harm".to_owned(),
+        };
+        format!("Your fault ({}) {effect}.", faults::variant(&fault.fault.spec).title())
+    }
 }
 
 impl LessonController {
@@ -81,9 +127,12 @@ impl LessonController {
             }
             Phase::Missed => {
                 let need = task.hints.first().map_or("", String::as_str);
-                blocks.push(reply(Reply::Wrong, format!("{unmet} {need}")));
+                blocks.push(reply(
+                    Reply::Wrong,
+                    format!("{} {unmet} {need}", attempt.effect).trim().to_owned(),
+                ));
             }
-            Phase::Unfinished => blocks.push(Block::Text(unmet)),
+            Phase::Unfinished => blocks.push(Block::Text(attempt.effect.clone())),
             Phase::Choosing | Phase::Playing => {}
         }
         let number = tutor.hints_shown();

@@ -102,7 +102,10 @@ impl LessonController {
 
     /// Returns the fault that a digit injects without a menu, which only the first task has.
     pub(crate) fn direct_fault(&self, digit: char) -> Option<&FaultSpec> {
-        let (_, task) = self.course_task().filter(|_| self.is_first_task() && self.leads())?;
+        if !self.is_first_task() || !self.leads() {
+            return None;
+        }
+        let (_, task) = self.course_task()?;
         solution_faults(task).into_iter().find(|fault| faults::class(fault).digit == digit)
     }
 
@@ -122,24 +125,24 @@ impl LessonController {
 }
 
 impl Lab {
-    /// Lists the first finding of each property that the task's goal names, in the goal's order.
-    fn goal_findings(&self) -> Vec<&Finding> {
-        let Some((_, task)) = self.leading_lesson().and_then(LessonController::course_task) else {
-            return Vec::new();
-        };
-        let mut findings = Vec::new();
-        for part in task.goal.parts().iter().chain([&task.goal]) {
-            if let Predicate::Found(property) = part {
-                let mut raised = self.session.signals().filter_map(Signal::raised);
-                findings.extend(raised.find(|finding| finding.property == property));
+    /// Returns the first finding of the first property that the task's goal names and the run violates.
+    fn goal_finding(&self) -> Option<&Finding> {
+        let (_, task) = self.leading_lesson()?.course_task()?;
+        let mut parts = vec![&task.goal];
+        while let Some(part) = parts.pop() {
+            parts.extend(part.parts().iter().rev());
+            let Predicate::Found(property) = part else { continue };
+            let mut raised = self.session.signals().filter_map(Signal::raised);
+            if let Some(finding) = raised.find(|finding| finding.property == property) {
+                return Some(finding);
             }
         }
-        findings
+        None
     }
 
     /// Selects the finding that has met the goal, unless the steps that the lab has told lead to it.
     pub(crate) fn select_goal_finding(&mut self) {
-        let Some(finding) = self.goal_findings().pop() else { return };
+        let Some(finding) = self.goal_finding() else { return };
         let is_first = self.leading_lesson().is_some_and(LessonController::is_first_task);
         // The steps of an overload end before it has outlasted its fault.
         let is_later = properties::is(finding, &[&metastable::KIND]);
@@ -152,7 +155,7 @@ impl Lab {
         let Some(lesson) = self.leading_lesson() else { return };
         let Some((_, task)) = lesson.course_task() else { return };
         let Some(goal) = lesson.tutor().named_events().get(&task.name) else { return };
-        let first = self.goal_findings().first().map_or(goal.at, |finding| finding.at);
+        let first = self.goal_finding().map_or(goal.at, |finding| finding.at);
         // A step may be told a little after its event.
         let at = first + self.session.hop();
         let recap = self.why.questions.open_recap();

@@ -164,7 +164,7 @@ impl LessonController {
 
     /// Returns the attempt at a task of the course, unless the learner has left that for the lab.
     pub(crate) fn attempt(&self) -> Option<&Attempt> {
-        self.attempt.as_ref().filter(|_| self.leads())
+        if self.leads() { self.attempt.as_ref() } else { None }
     }
 
     /// Reveals hints until `count` are shown.

@@ -331,6 +331,10 @@ impl Lab {
     /// Starts searching for a change that would have prevented `asked`, an error or failure whose
     /// causes have been analysed.
     pub(super) fn search_for_fix(&mut self, asked: &Finding) {
+        // A task of the course has named the defence, and the search might prefer a partial one.
+        if self.has_reached_goal() {
+            return;
+        }
         let chain = self.chains.iter().find(|chain| chain.finding.same(asked));
         self.helps = chain.and_then(|chain| RemedySearch::begin(&self.session, chain));
     }

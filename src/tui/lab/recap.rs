@@ -79,9 +79,13 @@ impl Recap {
         self.entries.iter().position(|entry| entry.illustration.is_some()).unwrap_or(0)
     }
 
-    /// Returns the place of the last entry up to `at` that has a picture of its own.
+    /// Returns the place of the last error or failure up to `at` that has a picture of its own.
     pub fn last_picture(&self, at: Instant) -> Option<usize> {
-        self.entries.iter().rposition(|entry| entry.illustration.is_some() && entry.at <= at)
+        self.entries.iter().rposition(|entry| {
+            matches!(entry.link, Link::Error | Link::Failure)
+                && entry.illustration.is_some()
+                && entry.at <= at
+        })
     }
 
     fn add(&mut self, link: Link, text: &str, at: Instant) {

@@ -99,7 +99,9 @@ pub(in crate::tui) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Fit {
-    if let Some(attempt) = lesson.attempt().filter(|_| task::fits(lab, screen)) {
+    if let Some(attempt) = lesson.attempt()
+        && task::fits(lab, screen)
+    {
         let figure = task::draw(context, lab, lesson, attempt, screen, buf, drawn);
         return Fit { hidden_rows: 0, figure };
     }

@@ -68,7 +68,7 @@ fn text_rows(context: &Context<'_>, lesson: &LessonController, width: u16) -> Ve
             Block::Reply { to: Reply::Right, text, .. } => all = rows((Contained, "✓ DONE"), text),
             Block::Reply { to: Reply::Told, text, .. } => all = rows((Accent, "SHOWN"), text),
             Block::Reply { to: Reply::Wrong, text, .. } => {
-                all = rows((Failure, "✖ MISS"), &format!("**Not the goal.** {text}"));
+                all = rows((Failure, "✖ MISS"), text);
             }
             Block::Text(text) => all.extend(rows((Accent, "NOT YET"), text)),
             Block::Hint { number, text, .. } => {
@@ -88,7 +88,7 @@ fn class_rows<'a>(context: &Context<'a>, lesson: &LessonController, width: u16) 
     for digit in lesson.offered_classes() {
         let label = match (lesson.direct_fault(digit), action::classes(digit).next()) {
             (Some(FaultSpec::ForgetfulDisk { .. }), _) => "bad disk",
-            (Some(_), _) => "power cut",
+            (Some(_), _) => "restart",
             (None, Some(class)) => class.title(),
             (None, None) => continue,
         };
@@ -195,7 +195,8 @@ pub(super) fn draw(
                 footer_rows: area.height - above.height,
                 load: (lesson.picture() == Picture::Load).then_some(figure),
             };
-            let summary = lab.playing_summary(&run);
+            let mut summary = lab.playing_summary(&run);
+            summary.shows_monitor = lesson.picture() == Picture::Alarms;
             overview::task::draw(&summary, options, &controls, &view, screen, buf, &mut drawn.hits)
         })
     })

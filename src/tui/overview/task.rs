@@ -40,11 +40,14 @@ pub(crate) fn draw(
             Headline { says: [premise.to_owned(), String::new()], ..heading.headline };
         heading.aside = Aside::default();
     } else if view.has_result
-        && let Some(last) = heading.aside.earlier.as_mut().and_then(Vec::pop)
+        && let Some(steps) = &mut heading.aside.earlier
     {
         // The task has a remark of its own, so the last step stays with the verdict.
-        let verdict = std::mem::take(&mut heading.headline.says[0]);
-        heading.headline.says = [last, verdict];
+        let [verdict, _] = std::mem::take(&mut heading.headline.says);
+        heading.headline.says = match steps.pop() {
+            Some(last) => [last, verdict],
+            None => [verdict, String::new()],
+        };
     }
     let mut rows = super::draw_heading(&heading, summary, options, controls, area, buf);
     // The text takes its rows from the lanes, so that the picture stays in place.

@@ -143,7 +143,7 @@ fn a_task_does_not_accept_a_fault_that_its_text_rules_out() {
 
 #[test]
 fn an_exercise_plays_a_weak_attempt_out_and_says_why_it_fell_short() {
-    let mut state = begin("silence-five");
+    let mut state = begin("silence-the-strong");
     while guide(&state).page.kind != "do" {
         advance(&mut state);
     }

@@ -172,7 +172,8 @@ pub fn step(state: &mut State, input: Input) {
     let is_explained = matches!(state.over, Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return };
     let Some(lesson) = &lab.guide else { return };
-    match lesson.attempt().filter(|_| input == Input::Next).map(|attempt| attempt.phase) {
+    match lesson.attempt().map(|attempt| attempt.phase) {
+        _ if input != Input::Next => {}
         Some(Phase::Playing) => {
             let wait = lesson.first();
             return state.say(wait);

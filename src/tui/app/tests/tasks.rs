@@ -184,7 +184,15 @@ fn any_fault_that_reaches_the_goal_counts_and_any_other_is_answered_in_ten_secon
         if learner.phase() == Phase::Missed {
             assert!(played_us <= 8_000_000, "{played_us}\n{screen}");
             assert!(!screen.contains("has not happened that"), "{screen}");
-            learner.sees(&["Not the goal", "FAULT", "ERROR", "FAILURE", "Enter try again"]);
+            learner.sees(&[
+                "Your fault (",
+                "Not the goal: ",
+                "The goal needs",
+                "FAULT",
+                "ERROR",
+                "FAILURE",
+                "Enter try again",
+            ]);
             learner.press("⏎");
             assert_eq!(
                 (learner.phase(), learner.lab().session().digest()),

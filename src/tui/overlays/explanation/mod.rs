@@ -115,8 +115,6 @@ fn conclusion(context: &Context<'_>, lab: &Lab) -> Vec<(StyleRole, String)> {
             StyleRole::Leader,
             format!("Press {} to rerun with {best}.", context.keymap.key(Action::Remedy)),
         )),
-        // A task has named the defence, which the search may not know.
-        (_, Some(None)) if lab.attempt().is_some() => None,
         (_, Some(None)) => match search.and_then(|search| search.said.first()) {
             Some(said) => Some((StyleRole::Leader, said.clone())),
             // The hint is about to offer a defence, which that sentence would seem to rule out.

@@ -1,4 +1,4 @@
-//! The cards of the clients, and of the monitor if it disagrees with them.
+//! The cards of the clients, and of the monitor if it disagrees with them or a task is about it.
 
 use ratatui::layout::Size;
 
@@ -131,7 +131,7 @@ impl Dissent {
             (true, true) => {
                 format!("The monitor reports {node} as healthy, although its clients suffer.")
             }
-            (true, false) => format!("The monitor still reports {node} as healthy."),
+            (true, false) => format!("The monitor reports {node} as healthy."),
             (false, false) => format!("The monitor reports {node} as unhealthy."),
             (false, true) => {
                 format!("The monitor reports {node} as down, although it serves its clients.")
@@ -175,11 +175,25 @@ pub(super) fn dissent(summary: &RunSummary<'_>) -> Option<Dissent> {
             matches!(spec.inner(), FaultSpec::Gray { .. } | FaultSpec::GrayContent { .. })
         };
         let mut faults = run.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
-        let (fault, _) = faults.rfind(|(fault, _)| is_gray(&fault.spec))?;
+        let Some((fault, _)) = faults.rfind(|(fault, _)| is_gray(&fault.spec)) else {
+            return plain_verdict(summary);
+        };
         let targets = run.session.targets_of(fault.id)?;
         let followed = targets.iter().find(|node| is_followed(**node));
         let node = *followed.or(targets.first())?;
         let is_healthy = !client_status::is_reported(summary, node);
         (run.scene.monitors > 0).then_some(Dissent { node, is_healthy, is_error: false })
     })
+}
+
+/// Returns the monitor's alarm, or else its verdict on the node that serves the clients.
+fn plain_verdict(summary: &RunSummary<'_>) -> Option<Dissent> {
+    if !summary.shows_monitor {
+        return None;
+    }
+    let mut nodes = summary.moment.scene.nodes.iter().map(|node| node.address);
+    let reported = nodes.find(|node| client_status::is_reported(summary, *node));
+    let leader = summary.rightful().map(|leader| leader.address);
+    let node = reported.or(summary.hit_node()).or(leader)?;
+    Some(Dissent { node, is_healthy: reported.is_none(), is_error: false })
 }

@@ -71,6 +71,8 @@ pub struct RunSummary<'a> {
     pub(crate) subject: Subject,
     /// The time from which the lanes and the totals count, which in a comparison is that of its fault.
     pub(crate) since: Instant,
+    /// Whether the monitor is drawn even if it agrees with the clients.
+    pub(crate) shows_monitor: bool,
     pub(crate) tour_step: Option<TourStep>,
     /// The failure classes that the user has tried before restarting.
     pub(crate) tried_classes: &'a [&'static str],
@@ -143,6 +145,7 @@ impl<'a> RunSummary<'a> {
             narration: None,
             subject: Subject::default(),
             since: Instant::ZERO,
+            shows_monitor: false,
             tour_step: None,
             tried_classes: &[],
             request: None,
