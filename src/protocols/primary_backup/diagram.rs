@@ -34,6 +34,10 @@ fn caption(moment: &Moment<'_>, lock: u16) -> Option<String> {
     })
 }
 
+fn title(has_fencing: bool) -> String {
+    format!("The lease and its {} token", if has_fencing { "fencing" } else { "unchecked" })
+}
+
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<PrimaryBackup>()?;
     let spec = &states.protocol().spec;
@@ -98,10 +102,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     Some(Diagram {
         frontier: None,
         topic: None,
-        title: format!(
-            "The lease and its {} token",
-            if spec.fencing { "fencing" } else { "unchecked" }
-        ),
+        title: title(spec.fencing),
         body: moment.table(columns, cells),
         caption: caption(moment, lock)?,
         cards: moment.cards(facts),

@@ -72,7 +72,7 @@ fn text_rows(context: &Context<'_>, lesson: &LessonController, width: u16) -> Ve
             }
             Block::Text(text) => all.extend(rows((Accent, "NOT YET"), text)),
             Block::Hint { number, text, .. } => {
-                all.extend(rows((Accent, &format!("HINT {number}")), text))
+                all.extend(rows((Accent, &format!("HINT {number}")), text));
             }
             _ => {}
         }

@@ -173,7 +173,7 @@ fn any_fault_that_reaches_the_goal_counts_and_any_other_is_answered_in_ten_secon
     for (task, digit, letter) in share(cases) {
         let mut learner = Learner::at(task, SIZES[0]);
         let start = learner.lab().session().digest();
-        learner.press(&String::from_iter([digit].into_iter().chain(letter)));
+        learner.press(&[digit].into_iter().chain(letter).collect::<String>());
         // The lab refuses a fault that has nothing to act on.
         let Some((_, command)) = learner.lab().session().commands().last().cloned() else {
             continue;
