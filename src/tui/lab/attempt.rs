@@ -108,6 +108,13 @@ impl Lab {
         self.attempt().is_some_and(|attempt| attempt.phase == Phase::Reached)
     }
 
+    /// Goes to the result if the attempt is playing. Until then, a fault may look as if it were contained.
+    pub(crate) fn finish_playing_attempt(&mut self) {
+        if self.attempt().is_some_and(|attempt| attempt.phase == Phase::Playing) {
+            self.skip_to_result();
+        }
+    }
+
     /// Returns the run to the end of the attempt, if the learner has stepped back.
     pub(crate) fn return_to_result(&mut self) {
         if self.session.in_past() {

@@ -29,7 +29,7 @@ fn missing_violation(id: &str) -> String {
         return clause.to_owned();
     }
     let names = display_names::all().find(|names| names.id == id);
-    format!("there is no {}", names.map_or(id, |names| names.violation))
+    format!("the run has no {}", names.map_or(id, |names| names.violation))
 }
 
 /// Says that a part of a goal does not hold.

@@ -19,6 +19,7 @@ pub(crate) fn open(state: &mut State) {
     let is_open = matches!(state.over, Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return };
     if !is_open {
+        lab.finish_playing_attempt();
         lab.why.resumes = lab.running;
     }
     // The overview has asked why a leader is stale, and that may soon be over.
@@ -29,7 +30,7 @@ pub(crate) fn open(state: &mut State) {
     }
     let subject = lab.subject();
     // The panel covers the cluster, so the run must not go on behind it. A lesson keeps control.
-    lab.running &= lab.guide.is_some() && lab.attempt().is_none();
+    lab.running &= lab.guide.is_some();
     lab.why.is_waiting = lab.is_subject_pending();
     if lab.jump.is_some() {
         // `refresh` opens the explanation when the run has got there.
@@ -132,8 +133,7 @@ fn answer(lab: &mut Lab) {
 pub(crate) fn close(state: &mut State) {
     state.over = None;
     if let Some(lab) = state.shown_lab() {
-        let was_paused = lab.guide.is_none() || lab.attempt().is_some();
-        lab.running |= std::mem::take(&mut lab.why.resumes) && was_paused;
+        lab.running |= std::mem::take(&mut lab.why.resumes) && lab.guide.is_none();
     }
 }
 

@@ -251,6 +251,14 @@ fn a_solution_that_was_shown_plays_too_but_earns_no_tick() {
 }
 
 #[test]
+fn asking_why_during_an_attempt_explains_its_end() {
+    let mut learner = Learner::at("write-from-the-past", SIZES[0]);
+    learner.press("4pw");
+    learner.sees(&["read an old value?", "FAILURE"]);
+    assert!(!learner.screen().contains("CONTAINED"), "{}", learner.screen());
+}
+
+#[test]
 fn the_first_task_shows_the_lost_write_in_the_words_of_its_lesson() {
     let mut learner = Learner::at(TASKS[0], SIZES[0]);
     let mut seen = learner.screen();
