@@ -154,7 +154,10 @@ impl LessonController {
                 offers.push(offer(Input::Skip, "x", "show me"));
             }
             Phase::Playing => offers.push(offer(Input::Skip, "x", "skip ahead")),
-            Phase::Missed => offers.push(offer(Input::Next, "enter", "try again")),
+            Phase::Missed => {
+                offers.push(offer(Input::Next, "enter", "try again"));
+                offers.push(offer(Input::Skip, "x", "show me"));
+            }
             Phase::Reached if self.task_explanation().is_some() => {
                 offers.push(offer(Input::Next, "enter", "why"));
             }

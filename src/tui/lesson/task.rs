@@ -126,6 +126,9 @@ pub(super) fn key_hints(
             (Input::Restart, Some(command)) if attempt.phase == Phase::Unfinished => {
                 needed.push(hint(command, offer.does));
             }
+            (Input::Skip, Some(command)) if attempt.phase == Phase::Missed => {
+                optional.push(hint(command, offer.does));
+            }
             (Input::Restart, Some(command)) => optional.push(hint(command, offer.does)),
             (_, Some(command)) => needed.push(hint(command, offer.does)),
         }

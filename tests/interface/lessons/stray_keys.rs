@@ -47,10 +47,12 @@ fn play(name: &str, seed: u64) -> usize {
     for _ in 0..100 {
         if page(&state).kind == "do" && is_open_task(page(&state)) {
             press_at_random(&mut state, &mut random);
-            if is_open_task(page(&state)) {
-                press(&mut state, KeyCode::Char('x'));
-            } else {
-                completed += 1;
+            completed += usize::from(!is_open_task(page(&state)));
+            // A task of the course goes to the attempt's result, plays its solution, and skips that.
+            for _ in 0..3 {
+                if is_open_task(page(&state)) {
+                    press(&mut state, KeyCode::Char('x'));
+                }
             }
             assert!(!is_open_task(page(&state)), "seed {seed}:\n{}", text(&mut state, 80, 24));
         }
@@ -60,7 +62,9 @@ fn play(name: &str, seed: u64) -> usize {
             return completed;
         }
         let offers = |input: Input| now.offers.iter().any(|offer| offer.input == input);
-        let has_missed_its_event = offers(Input::Next) && offers(Input::Restart);
+        // A solved task of the course can be restarted too, to try another fault.
+        let is_task = now.blocks.iter().any(|block| matches!(block, Block::Task { .. }));
+        let has_missed_its_event = !is_task && offers(Input::Next) && offers(Input::Restart);
         assert!(!has_missed_its_event && !now.plain().contains(NOTHING), "seed {seed}:\n{screen}");
         let key = if offers(Input::Skip) { KeyCode::Char('x') } else { KeyCode::Enter };
         press(&mut state, key);
