@@ -80,6 +80,7 @@ mod tui {
     mod sequence_diagram;
     mod service_graph;
     mod slides;
+    mod small_window;
     mod unsaved;
     mod what_if;
 }

@@ -5,6 +5,7 @@ use ratatui::layout::{Margin, Position, Rect};
 use ratatui::style::{Color, Style};
 use unicode_width::UnicodeWidthStr;
 
+use super::small_window::Notice;
 use super::state::{Overlay, State};
 use crate::lessons::story::markup::Phrase;
 use crate::talks::audience_votes;
@@ -44,6 +45,11 @@ const CLASS_BAR_HEIGHT_MIN: u16 = 24;
 
 /// Draws the whole screen and returns the positions of its clickable regions and cursor.
 pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
+    draw_with(state, Notice::of(state.front(), area), area, buf)
+}
+
+/// Draws the whole screen, with the line that asks for a larger window at the given place.
+pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buffer) -> Drawn {
     let mut drawn = Drawn::default();
     if pane_layout::too_small(area) {
         draw_too_small(&state.theme, area, buf);
@@ -55,9 +61,13 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     }
     buf.set_style(area, state.theme.ink(StyleRole::Text));
     let context = state.context();
-    let rest = draw_homework(&context, area, buf);
+    let screen = notice.screen_area(area);
+    let rest = draw_homework(&context, screen, buf);
     draw_front(state, &context, rest, buf, &mut drawn);
-    draw_overlay(state, area, buf, &mut drawn);
+    notice.draw(&state.theme, area, buf);
+    // Nothing may follow the token, or a selection to the end of the window would include it.
+    let is_token = matches!(state.over, Some(Overlay::Share(_)));
+    draw_overlay(state, if is_token { area } else { screen }, buf, &mut drawn);
     state.theme.finish(area, buf);
     drawn
 }

@@ -9,6 +9,7 @@ pub mod mouse_and_arrows;
 #[cfg(feature = "terminal")]
 pub(crate) mod recording;
 mod scrolling;
+mod small_window;
 mod stack;
 pub mod state;
 pub mod talk_rehearsal;
@@ -122,8 +123,9 @@ fn offer_to_screen(state: &mut State, command: Command) -> bool {
 }
 
 fn offer_to_incident(state: &mut State, command: Command) -> bool {
+    let size = state.screen_size();
     let (Command::Action(action), Some(lab)) = (command, &mut state.lab) else { return false };
-    match incident::handle_action(lab, &state.theme, state.size, action) {
+    match incident::handle_action(lab, &state.theme, size, action) {
         incident::Handled::No => {
             return controllers::open_explanation::jump_to_steepest_rise(state, action);
         }

@@ -4,6 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::controllers::navigate_talk;
+use super::small_window::Notice;
 use super::state::State;
 use super::{draw, talk_rehearsal};
 use crate::causes::attribution::EXPORT_EVENTS_MAX;
@@ -86,7 +87,8 @@ impl Camera {
         if self.is_picture_only {
             draw_picture(state, &mut buf);
         } else {
-            draw::draw(state, buf.area, &mut buf);
+            // The size of a recording is deliberate, and its viewer cannot change it.
+            draw::draw_with(state, Notice::Hidden, buf.area, &mut buf);
         }
         buf.resize(area);
         buf

@@ -2,6 +2,9 @@
 
 use std::collections::VecDeque;
 
+use ratatui::layout::Rect;
+
+use super::small_window::Notice;
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_state::*;
 use crate::lab::{Names, Session, read_ron};
@@ -351,6 +354,13 @@ impl State {
         }
     }
 
+    /// Returns the columns and rows that the screen in front may use.
+    pub(super) fn screen_size(&self) -> (u16, u16) {
+        let window = Rect::new(0, 0, self.size.0, self.size.1);
+        let area = Notice::of(self.front(), window).screen_area(window);
+        (area.width, area.height)
+    }
+
     /// Returns the read-only view of the application state that is passed to each screen.
     pub(crate) fn context(&self) -> Context<'_> {
         Context {
@@ -367,7 +377,7 @@ impl State {
             options: &self.options,
             keymap: &self.keymap,
             theme: &self.theme,
-            size: self.size,
+            size: self.screen_size(),
         }
     }
 }

@@ -24,3 +24,4 @@ pub(super) use map::Map;
 pub(super) use screen_layout::{ROWS_MIN, draw, headline, is_shown, progress};
 #[cfg(feature = "terminal")]
 pub(crate) use screen_layout::{draw_still, draw_system_diagram};
+pub(super) use story_page::STORY_HEIGHT_MIN;

@@ -18,6 +18,8 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The smallest area that holds the story. A smaller one gets the list of steps.
 const LEAST: (u16, u16) = (74, 20);
+/// The rows that the story needs with the header above it.
+pub(in crate::tui) const STORY_HEIGHT_MIN: u16 = LEAST.1 + 1;
 
 const CHART_ROWS_MAX: u16 = 14;
 /// The baseline has a chart if this many rows remain for it, the banner and the gaps.

@@ -19,7 +19,7 @@ pub(crate) mod time_axis;
 pub mod timeline;
 pub mod view_inputs;
 
-use pane_layout::{HEIGHT_MIN, WIDTH_MIN};
+use pane_layout::{FULL_HEIGHT, FULL_WIDTH};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use view_inputs::{RunView, Selection, View, ViewOptions};
@@ -45,8 +45,16 @@ const MILESTONES_READ_MAX: usize = 20_000;
 /// Draws a notice that the terminal is too small, with the required size.
 pub fn too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
     let (width, height) = (area.width, area.height);
-    let text = format!("too small: {width}x{height}, needs {WIDTH_MIN}x{HEIGHT_MIN}");
+    let needs = format!("needs {FULL_WIDTH}x{FULL_HEIGHT}");
+    let mut text = format!("too small: {width}x{height}, {needs}");
     let middle = Rect { y: area.y + height / 2, height: 1, ..area };
+    if text.len() > usize::from(width) {
+        text = needs;
+        if middle.y > area.y {
+            let above = Rect { y: middle.y - 1, ..middle };
+            Row::new(theme).say(StyleRole::Accent, "too small").draw(above, buf);
+        }
+    }
     Row::new(theme).say(StyleRole::Accent, text).draw(middle, buf);
     theme.finish(area, buf);
 }

@@ -10,6 +10,9 @@ use super::view_inputs::Pane;
 pub const WIDTH_MIN: u16 = 40;
 /// Minimum usable height of the lab, in rows.
 pub const HEIGHT_MIN: u16 = 10;
+/// The columns and rows for which every screen is designed.
+pub(crate) const FULL_WIDTH: u16 = 80;
+pub(crate) const FULL_HEIGHT: u16 = 24;
 /// Minimum size for showing the cluster beside both the inspector and the events.
 const WIDE: (u16, u16) = (110, 30);
 /// Minimum width for showing the cluster beside the inspector.

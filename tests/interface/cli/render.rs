@@ -151,3 +151,13 @@ fn a_link_opens_a_talk_at_a_step() {
             .contains("no step 99")
     );
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_small_recording_does_not_ask_for_a_larger_window() {
+    for size in ["60x14", "100x21"] {
+        let cast = render("small.cast", &["steady", "--to", "10ms", "--size", size]);
+        assert!(screens(&cast).iter().all(|screen| screen.1.starts_with("faultlab")), "{cast}");
+        assert!(!cast.contains("Enlarge"), "{cast}");
+    }
+}

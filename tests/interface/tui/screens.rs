@@ -279,7 +279,9 @@ fn without_unicode_every_glyph_is_ascii() {
 
 #[test]
 fn too_small_screen_shows_the_required_size() {
-    assert!(plain(&steady(), (39, 10)).contains("too small: 39x10, needs 40x10"));
+    assert!(plain(&steady(), (39, 10)).contains("too small: 39x10, needs 80x24"));
+    let narrow = plain(&steady(), (12, 5));
+    assert!(narrow.contains("too small") && narrow.contains("needs 80x24"), "{narrow}");
     assert!(plain(&leader_crashed(), (40, 10)).contains("Cluster"));
 }
 

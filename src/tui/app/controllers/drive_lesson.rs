@@ -162,8 +162,9 @@ pub(crate) fn scroll(state: &mut State, rows: isize) -> bool {
 pub(crate) fn hidden_rows(state: &State) -> usize {
     let Some(lab) = state.lab.as_deref() else { return 0 };
     let Some(lesson) = lab.leading_lesson() else { return 0 };
-    let mut buf = Buffer::empty(Rect::new(0, 0, state.size.0, state.size.1));
-    lesson::screen::draw(&state.context(), lab, lesson, buf.area, &mut buf, &mut Drawn::default())
+    let context = state.context();
+    let mut buf = Buffer::empty(Rect::new(0, 0, context.size.0, context.size.1));
+    lesson::screen::draw(&context, lab, lesson, buf.area, &mut buf, &mut Drawn::default())
         .hidden_rows
 }
 

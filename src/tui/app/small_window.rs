@@ -1,0 +1,70 @@
+//! The line that asks for a larger window.
+//!
+//! Every screen is designed for 80x24, and leaves out pictures or text below that. So one rule
+//! covers them all, and no screen reports what it has left out.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::tui::screen_context::front::Front;
+use crate::tui::views::pane_layout::{FULL_HEIGHT, FULL_WIDTH, HEIGHT_MIN};
+use crate::tui::widgets::drawing::{clear_area, put};
+use crate::tui::widgets::theme::{StyleRole, Theme};
+use crate::tui::{incident, overview};
+
+/// The web build shrinks its font until 80x24 fits. It has fewer cells only on a phone or the like,
+/// whose window cannot be enlarged.
+const CAN_ENLARGE: bool = cfg!(feature = "terminal");
+
+/// Where the line is drawn.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Notice {
+    Hidden,
+    /// In the last row, which the screen gives up. Nothing on the screen moves down.
+    BelowScreen,
+    /// In place of the title, because the screen would lose its layout with one row less.
+    OverTitle,
+}
+
+impl Notice {
+    pub fn of(front: Front<'_>, window: Rect) -> Notice {
+        if !CAN_ENLARGE || window.width >= FULL_WIDTH && window.height >= FULL_HEIGHT {
+            return Notice::Hidden;
+        }
+        let needs_every_row = match front {
+            _ if window.height <= HEIGHT_MIN => true,
+            Front::Lab(_) => window.height == overview::LEAST.1,
+            Front::Incident(_) => window.height == incident::STORY_HEIGHT_MIN,
+            _ => false,
+        };
+        if needs_every_row { Notice::OverTitle } else { Notice::BelowScreen }
+    }
+
+    /// Returns the part of the window that is left for the screen and its overlays.
+    pub fn screen_area(self, window: Rect) -> Rect {
+        Rect { height: window.height - u16::from(self == Notice::BelowScreen), ..window }
+    }
+
+    pub fn draw(self, theme: &Theme, window: Rect, buf: &mut Buffer) {
+        let text = format!(" Window too small. Enlarge it to {FULL_WIDTH}x{FULL_HEIGHT}. ");
+        let mut line =
+            Rect { width: text.len() as u16, height: 1, ..window }.intersection(buf.area);
+        match self {
+            Notice::Hidden => return,
+            Notice::BelowScreen => line.y = window.bottom() - 1,
+            Notice::OverTitle => {
+                let title = Rect { width: window.width, ..line }.intersection(buf.area);
+                let end = next_gap(buf, title, line.right());
+                clear_area(theme, Rect { width: end - title.x, ..title }, buf);
+            }
+        }
+        put(buf, line, 0, &text, theme.ink(StyleRole::Selection));
+    }
+}
+
+/// Finds the first two blank cells of `row` from the column `from`, or else its end. Clearing up to
+/// there cuts no phrase, and keeps what a title has on its right, such as the clock.
+fn next_gap(buf: &Buffer, row: Rect, from: u16) -> u16 {
+    let is_blank = |x: u16| buf.cell((x, row.y)).is_none_or(|cell| cell.symbol() == " ");
+    (from..row.right()).find(|x| is_blank(*x) && is_blank(x + 1)).unwrap_or(row.right())
+}
