@@ -66,8 +66,7 @@ pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buf
     draw_front(state, &context, rest, buf, &mut drawn);
     notice.draw(&state.theme, area, buf);
     // Nothing may follow the token, or a selection to the end of the window would include it.
-    let is_token = matches!(state.over, Some(Overlay::Share(_)));
-    draw_overlay(state, if is_token { area } else { screen }, buf, &mut drawn);
+    draw_overlay(state, if state.shows_token() { area } else { screen }, buf, &mut drawn);
     state.theme.finish(area, buf);
     drawn
 }

@@ -22,6 +22,8 @@ pub(super) fn handle(state: &mut State, key: Key) {
         Code::Char('z') if key.held.control => state.suspend = true,
         Code::F(12) if state.options.panic_key => panic!("the panic key was pressed"),
         _ if is_too_small(state) => {}
+        // A terminal sends these for the wheel while the mouse is released.
+        Code::Up | Code::Down if state.shows_token() => {}
         _ => {
             state.toast = None;
             let before = (state.place, state.home.selected);

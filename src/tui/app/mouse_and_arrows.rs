@@ -20,6 +20,8 @@ use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 /// Handles a mouse event. Returns whether the screen may need to be redrawn.
 pub(crate) fn handle_mouse(state: &mut State, does: Mouse, at: Position) -> bool {
     match does {
+        // The user is selecting the token.
+        _ if state.shows_token() => return false,
         Mouse::Press => handle_click(state, at),
         Mouse::Drag => {
             if state.over.is_some() || pane_at(state, at) != Some(Pane::Timeline) {

@@ -177,6 +177,18 @@ impl State {
         )
     }
 
+    /// Returns whether the dialog with the replay token is open.
+    pub(super) const fn shows_token(&self) -> bool {
+        matches!(self.over, Some(Overlay::Share(_)))
+    }
+
+    /// Returns whether the terminal should report the mouse. While it does, some terminals cannot
+    /// select text with any modifier key.
+    #[cfg(feature = "terminal")]
+    pub(crate) const fn captures_mouse(&self) -> bool {
+        !self.options.no_mouse && !self.shows_token()
+    }
+
     /// Opens a run, or the home screen.
     pub fn open(&mut self, start: Start) {
         match start {
@@ -283,7 +295,7 @@ impl State {
     /// Counts down the toast's remaining time by one tick. The countdown is suspended while the
     /// share dialog is open, because that dialog displays the toast.
     pub(super) fn age_toast(&mut self) {
-        if matches!(self.over, Some(Overlay::Share(_))) {
+        if self.shows_token() {
             return;
         }
         if let Some(toast) = &mut self.toast {

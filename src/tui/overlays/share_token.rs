@@ -12,7 +12,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Instructions shown above the replay token.
 const INSTRUCTIONS: &str = "This replay token encodes the whole run. Open it with `faultlab replay \
-    'TOKEN'`; line breaks are ignored. Hold Shift to select it with the mouse. Esc closes.";
+    'TOKEN'`; line breaks are ignored. Esc closes.";
 
 /// Draws the token at full width and without a border, so that selecting its rows selects nothing
 /// else.
@@ -55,16 +55,19 @@ pub(crate) fn draw(context: &Context<'_>, shared: &Shared, area: Rect, buf: &mut
 
 #[cfg(test)]
 mod tests {
+    use ratatui::layout::Position;
+
     use super::*;
     use crate::lab::Replay;
     use crate::tui::app;
     use crate::tui::app::draw;
     use crate::tui::app::state::State;
     use crate::tui::input::action::Action;
+    use crate::tui::input::{Code, Event, Mouse};
     use crate::tui::screen_context::startup_options::{Options, Start};
 
     #[test]
-    fn token_on_screen_is_complete_and_replays_the_run() {
+    fn token_stays_after_a_click_and_is_complete_and_replays_the_run() {
         let share = |session: &crate::lab::Session| {
             Ok(Shared { token: Replay::of(session).to_token(), file: Some("kept.ron".to_owned()) })
         };
@@ -72,7 +75,9 @@ mod tests {
         let mut state = State::new(Start::Home, options).expect("the standard keys");
         state.open_first_run();
         app::update(&mut state, Action::Share);
-        for (width, height) in [(80, 24), (200, 60)] {
+        app::input(&mut state, Event::Mouse(Mouse::Press, Position::new(3, 23)));
+        app::input(&mut state, Code::Down);
+        for (width, height) in [(80, 24), (200, 60), (130, 13), (60, 20)] {
             let area = Rect::new(0, 0, width, height);
             let mut buf = Buffer::empty(area);
             draw::draw(&state, area, &mut buf);
@@ -80,6 +85,7 @@ mod tests {
             let rows =
                 rows.map(|row| row.iter().map(ratatui::buffer::Cell::symbol).collect::<String>());
             let token_rows: Vec<String> = rows.skip_while(|row| !row.starts_with("FL3-")).collect();
+            assert!(!token_rows.concat().trim_end().contains(' '), "{token_rows:?}");
             let replay =
                 Replay::from_token(&token_rows.join("\n")).expect("nothing else stands there");
             assert_eq!(replay.name(), Some("steady"));

@@ -156,7 +156,7 @@ fn install_logger() {
 async fn event_loop(state: &mut State) -> Result<u8> {
     // Install signal handlers before setting up the terminal, so that it is always restored.
     let mut signals = Signals::listen()?;
-    let mut mouse = !state.options.no_mouse;
+    let mut mouse = state.captures_mouse();
     set_up_terminal(mouse)?;
     let mut screen = Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?);
     let mut input = Input::open(&state.keymap)?;
@@ -204,7 +204,7 @@ async fn event_loop(state: &mut State) -> Result<u8> {
         if app::ends(state) {
             return Ok(0);
         }
-        if mouse == state.options.no_mouse {
+        if mouse != state.captures_mouse() {
             mouse = !mouse;
             set_mouse_capture(&mut io::stdout(), mouse)?;
         }
@@ -252,7 +252,7 @@ async fn suspend(
         },
         () = std::future::ready(()) => {}
     }
-    reacquire_terminal(screen, !state.options.no_mouse)?;
+    reacquire_terminal(screen, state.captures_mouse())?;
     Ok(None)
 }
 

@@ -578,3 +578,36 @@ fn a_folder_does_not_hide_a_built_in_name() {
         assert!(opened.err.contains("needs a terminal"), "{opened:?}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn the_mouse_is_released_while_the_token_is_shown_and_its_rows_can_be_graded() {
+    let is_captured =
+        |screen: &vt100::Screen| screen.mouse_protocol_mode() != vt100::MouseProtocolMode::None;
+    let scratch = crate::scratch::Scratch::new();
+    let data = scratch.path("data");
+    let variables = [("FAULTLAB_DATA", data.to_str().unwrap())];
+    let mut pty = Pty::start("/bin/bash", &["--norc", "--noprofile", "-i"], &variables, (80, 24));
+    pty.wait_text("PROMPT>");
+    pty.send(&format!("'{PROGRAM}' lab steady\n"));
+    pty.wait_text("Raft, 5 nodes");
+    pty.wait("the mouse to be captured", is_captured);
+    pty.send("s");
+    pty.wait_text("FL3-");
+    pty.wait("the mouse to be released", |screen| !is_captured(screen));
+    pty.send("\x1a");
+    pty.wait_text("Stopped");
+    pty.send("clear; fg\n");
+    pty.wait("the token again", |screen| {
+        screen.alternate_screen() && screen.contents().contains("FL3-") && screen.hide_cursor()
+    });
+    pty.wait("the mouse to stay released", |screen| !is_captured(screen));
+    let screen = pty.text();
+    let selection = &screen[screen.find("FL3-").unwrap()..];
+    let graded = scratch.write("class/ada.txt", selection).run(&["grade", "class"]);
+    assert!(graded.out.contains("The run violates no guarantee."), "{selection}\n{graded:?}");
+    pty.send("\x1b");
+    pty.wait("the mouse to be captured again", is_captured);
+    pty.send("\x03");
+    pty.wait("the shell again", |screen| !screen.alternate_screen());
+}
