@@ -76,10 +76,12 @@ fn is_ascii_locale() -> bool {
     locale.is_some_and(|locale| !locale.to_string_lossy().to_lowercase().contains("utf"))
 }
 
-/// Returns whether the terminal advertises 24-bit colour.
+/// Returns whether the terminal advertises 24-bit colour. GNU screen, which sets `STY`, inherits
+/// `COLORTERM` from the terminal around it but garbles such colours.
 fn has_true_colour() -> bool {
     let colorterm = std::env::var("COLORTERM").unwrap_or_default();
-    colorterm == "truecolor" || colorterm == "24bit"
+    let is_in_gnu_screen = std::env::var_os("STY").is_some_and(|session| !session.is_empty());
+    (colorterm == "truecolor" || colorterm == "24bit") && !is_in_gnu_screen
 }
 
 /// Runs the terminal UI until the user quits.

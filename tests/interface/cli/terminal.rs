@@ -611,3 +611,22 @@ fn the_mouse_is_released_while_the_token_is_shown_and_its_rows_can_be_graded() {
     pty.send("\x03");
     pty.wait("the shell again", |screen| !screen.alternate_screen());
 }
+
+#[test]
+#[ignore = "slow"]
+fn gnu_screen_gets_256_colours_although_it_inherits_colorterm() {
+    for (session, has_true_colour) in [("", true), ("12.pts-0.host", false)] {
+        let scratch = crate::scratch::Scratch::new();
+        let data = scratch.path("data");
+        let variables = [
+            ("COLORTERM", "truecolor"),
+            ("STY", session),
+            ("FAULTLAB_DATA", data.to_str().unwrap()),
+        ];
+        let pty = Pty::start(PROGRAM, &[], &variables, (80, 24));
+        pty.wait_text("Real outages");
+        pty.wait("the right kind of colour", |screen| {
+            matches!(screen.cell(0, 0).unwrap().bgcolor(), vt100::Color::Rgb(..)) == has_true_colour
+        });
+    }
+}
