@@ -9,7 +9,9 @@ use std::{fmt, thread};
 
 use tempfile::NamedTempFile;
 
-use super::{FILE_MAX_BYTES, FileError, bytes, describe_io_error, file_error, text};
+use super::{
+    FILE_MAX_BYTES, FileError, bytes, describe_io_error, file_error, sync_if_supported, text,
+};
 
 /// Highest number that is added to a file name to make it unique. Numbers are needed for copies of
 /// a damaged file, and for saved runs with the same title.
@@ -109,7 +111,7 @@ fn write_temporary(path: &Path, text: &str) -> io::Result<NamedTempFile> {
         temporary.as_file().set_permissions(before.permissions())?;
     }
     temporary.write_all(text.as_bytes())?;
-    temporary.as_file().sync_all()?;
+    sync_if_supported(temporary.as_file())?;
     Ok(temporary)
 }
 

@@ -59,6 +59,22 @@ fn describe_io_error(error: &io::Error) -> String {
     text.split(" (os error").next().unwrap_or_default().to_owned()
 }
 
+/// Calls fsync, ignoring the error if the file does not support it. A network file system may not
+/// report a full disk until the fsync.
+fn sync_if_supported(file: &File) -> io::Result<()> {
+    match file.sync_all() {
+        Err(error) if is_unsupported(&error) => Ok(()),
+        result => result,
+    }
+}
+
+fn is_unsupported(error: &io::Error) -> bool {
+    /// `ENOTSUP` on macOS, where it differs from `EOPNOTSUPP` and has no `ErrorKind`.
+    const APPLE_ENOTSUP: i32 = 45;
+    matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported)
+        || cfg!(target_vendor = "apple") && error.raw_os_error() == Some(APPLE_ENOTSUP)
+}
+
 /// Returns the folder for data: progress and replays. It need not exist yet.
 pub fn data_folder() -> Option<PathBuf> {
     folder(DATA_VARIABLE, |strategy| strategy.data_dir())

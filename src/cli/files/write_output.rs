@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-use super::{FileError, describe_io_error, file_error};
+use super::{FileError, describe_io_error, file_error, sync_if_supported};
 
 /// Writes `text` to `path` like the shell's `>`: it follows links and writes to pipes and devices.
 /// An existing file keeps its owner and permissions; a new file's permissions follow the umask.
@@ -26,17 +26,6 @@ pub fn write_out(path: &Path, text: &str) -> Result<(), FileError> {
     }
     let rest = if is_file { "; the file is incomplete" } else { "" };
     Err(FileError { path: path.to_owned(), doing: "write", why: describe_io_error(&error) + rest })
-}
-
-/// Calls fsync, ignoring the error if the file does not support it. A network file system may not
-/// report a full disk until the fsync.
-fn sync_if_supported(out: &File) -> io::Result<()> {
-    match out.sync_all() {
-        Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => {
-            Ok(())
-        }
-        settled => settled,
-    }
 }
 
 fn open(path: &Path) -> io::Result<File> {

@@ -630,3 +630,28 @@ fn gnu_screen_gets_256_colours_although_it_inherits_colorterm() {
         });
     }
 }
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
+#[ignore = "slow"]
+fn a_run_is_saved_if_fsync_is_unsupported_but_not_if_it_fails() {
+    for (error, expected) in [("EOPNOTSUPP", "Saved as"), ("EIO", "Not saved to a file")] {
+        let scratch = crate::scratch::Scratch::new();
+        let source =
+            format!("#include <errno.h>\nint fsync(int file) {{ errno = {error}; return -1; }}\n");
+        scratch.write("mock.c", source);
+        let mut compiler = Command::new("cc");
+        compiler
+            .current_dir(scratch.path(""))
+            .args(["-shared", "-fPIC", "-o", "mock.so", "mock.c"]);
+        assert!(compiler.status().expect("Rust links with `cc`").success());
+        // `LD_PRELOAD` cannot hold a path with a space.
+        let mut command = Pty::command(PROGRAM, &["lab", "steady"], &[("LD_PRELOAD", "./mock.so")]);
+        command.cwd(scratch.path(""));
+        command.env("FAULTLAB_DATA", scratch.path("data"));
+        let mut pty = Pty::run(command, (80, 24));
+        pty.wait_text("Raft, 5 nodes");
+        pty.send("s");
+        pty.wait_text(expected);
+    }
+}
