@@ -165,7 +165,7 @@ impl Reply {
     pub const fn word(self) -> &'static str {
         match self {
             Reply::Right => "✓ Correct.",
-            Reply::Wrong => "✖ Not correct.",
+            Reply::Wrong => "✗ Not correct.",
             Reply::Why => "",
             Reply::Told => "The right answer:",
         }
@@ -194,7 +194,7 @@ impl OptionState {
             OptionState::Open | OptionState::Other => '○',
             OptionState::Chosen => '●',
             OptionState::Right => '✓',
-            OptionState::Wrong => '✖',
+            OptionState::Wrong => '✗',
         }
     }
 

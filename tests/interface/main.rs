@@ -2,6 +2,7 @@
 
 mod architecture;
 mod common;
+mod emoji;
 #[cfg(unix)]
 mod pty;
 mod scratch;

@@ -56,7 +56,7 @@ mod tests {
 
     #[test]
     fn all_encodings_decode_to_the_same_text() {
-        let text = "(\n    title: \"Zürich 🦀\",\n)\n";
+        let text = "(\n    title: \"Zürich \u{1f980}\",\n)\n";
         let windows = text.replace('\n', "\r\n");
         let little: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big: Vec<u8> = windows.encode_utf16().flat_map(u16::to_be_bytes).collect();

@@ -49,9 +49,9 @@ impl Kind {
             Kind::Suspicion => '?',
             Kind::Gray => '◐',
             Kind::Input => '▲',
-            Kind::Life => '↕',
+            Kind::Life => '↨',
             Kind::Error => '◆',
-            Kind::Failure => '✖',
+            Kind::Failure => '✗',
         }
     }
 }

@@ -157,7 +157,7 @@ pub static COMPARE: MessageKind =
 /// Trace and display metadata for `Message::Updates`.
 pub static UPDATES: MessageKind = MessageKind {
     name: "Updates",
-    glyph: '▪',
+    glyph: '▬',
     nature: MessageClass::Reply,
     fields: &["updates", "wants"],
 };

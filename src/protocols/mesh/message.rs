@@ -171,7 +171,7 @@ pub static STOP: MessageKind =
     MessageKind { name: "Stop", glyph: '■', nature: MessageClass::Control, fields: &[] };
 /// A start command.
 pub static START: MessageKind =
-    MessageKind { name: "Start", glyph: '▶', nature: MessageClass::Control, fields: &[] };
+    MessageKind { name: "Start", glyph: '▷', nature: MessageClass::Control, fields: &[] };
 
 impl Message {
     /// Returns the message's kind and key fields for the trace.

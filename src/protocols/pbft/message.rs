@@ -211,7 +211,7 @@ pub static COMMIT: MessageKind = MessageKind {
 };
 pub static CHECKPOINT: MessageKind = MessageKind {
     name: "Checkpoint",
-    glyph: '▪',
+    glyph: '▬',
     nature: MessageClass::Control,
     fields: &["seq", "digest"],
 };

@@ -83,7 +83,7 @@ pub const WINDOW_MAX: u16 = 10_000;
 
 pub static HEARTBEAT: MessageKind = MessageKind {
     name: "Heartbeat",
-    glyph: '♥',
+    glyph: '♡',
     nature: MessageClass::Probe,
     fields: &["number", "life"],
 };

@@ -88,7 +88,7 @@ pub static PING_REQUEST: MessageKind = MessageKind {
 };
 pub static ACK: MessageKind = MessageKind {
     name: "Ack",
-    glyph: '▪',
+    glyph: '▬',
     nature: MessageClass::Reply,
     fields: &["target", "for", "news"],
 };

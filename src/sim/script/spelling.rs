@@ -15,7 +15,7 @@ pub(crate) fn words(text: &str) -> Vec<String> {
     for c in without_full_stop(text).chars().map(to_ascii) {
         let shaft = plain.trim_end_matches(['-', '=', ' ']).len();
         let is_arrow = match c {
-            '→' | '⟶' | '⇒' | '⟹' | '⇨' | '➔' | '➜' | '➝' | '➞' | '➡' | '⭢' => {
+            '→' | '⟶' | '⇒' | '⟹' | '⇨' | '➔' | '➜' | '➝' | '➞' | '\u{27a1}' | '⭢' => {
                 true
             }
             '>' => plain[shaft..].contains(['-', '=']),

@@ -25,7 +25,7 @@ const DETAILS_ROWS: u16 = 10;
 fn line(index: usize, entry: &Entry<'_>, is_selected: bool, ink: StyleRole) -> Line {
     let mark = match entry.status {
         Some(LessonStatus::Done) => (StyleRole::Contained, "✓"),
-        Some(LessonStatus::Failed) => (StyleRole::Failure, "✖"),
+        Some(LessonStatus::Failed) => (StyleRole::Failure, "✗"),
         Some(LessonStatus::Started) => (StyleRole::Accent, "●"),
         _ => (StyleRole::Text, ""),
     };

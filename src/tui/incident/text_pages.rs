@@ -299,7 +299,7 @@ fn sources(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     for fact in &incident.facts {
         let (mark, style) = real
             .missed_fact(&fact.test)
-            .map_or(("✓", StyleRole::Contained), |_| ("✖", StyleRole::Failure));
+            .map_or(("✓", StyleRole::Contained), |_| ("✗", StyleRole::Failure));
         let fitted = if fact.fitted { "; model fitted" } else { "" };
         sheet.hanging_paragraph(
             (style, mark),

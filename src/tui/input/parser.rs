@@ -267,7 +267,7 @@ mod tests {
             ("\x1b[Z\t\r\x7f\x08\x00", "Back Tab Tab Enter Backspace Control-h Control-Space"),
             ("\x1b[99;5u\x1b[27;5;67~\x1b[13u", "Control-c Control-c Enter"),
             ("\x1bOq\x1bOk\x1bOM", "1 + Enter"),
-            ("é字😀A", "é 字 😀 A"),
+            ("é字\u{1f600}A", "é 字 \u{1f600} A"),
             ("\x1b[<0;10;5M\x1b[<0;10;5m", "Down(Left) 9 4 Up(Left) 9 4"),
             ("\x1b[<32;40;20M\x1b[<35;1;1M", "Drag(Left) 39 19 Moved 0 0"),
             ("\x1b[<64;1;1M\x1b[<65;1;1M", "ScrollUp 0 0 ScrollDown 0 0"),

@@ -50,7 +50,7 @@ fn case_results(tutor: &Tutor) -> Vec<String> {
             format!("you said {said}, and it was {}", truth.title())
         };
         let lesson = lessons::label(truth.lesson());
-        Some(format!("- ✖ Case {number}: {mistake}. See {lesson}, or `faultlab oncall {number}`."))
+        Some(format!("- ✗ Case {number}: {mistake}. See {lesson}, or `faultlab oncall {number}`."))
     });
     results.collect()
 }

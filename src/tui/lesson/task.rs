@@ -68,7 +68,7 @@ fn text_rows(context: &Context<'_>, lesson: &LessonController, width: u16) -> Ve
             Block::Reply { to: Reply::Right, text, .. } => all = rows((Contained, "✓ DONE"), text),
             Block::Reply { to: Reply::Told, text, .. } => all = rows((Accent, "SHOWN"), text),
             Block::Reply { to: Reply::Wrong, text, .. } => {
-                all = rows((Failure, "✖ MISS"), text);
+                all = rows((Failure, "✗ MISS"), text);
             }
             Block::Text(text) => all.extend(rows((Accent, "NOT YET"), text)),
             Block::Hint { number, text, .. } => {

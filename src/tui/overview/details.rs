@@ -212,7 +212,7 @@ fn draw_title_bar(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf:
     match (session.in_past(), options.pace.running) {
         (true, true) => state.add(StyleRole::Past, " PAST, running "),
         (true, false) => state.add(StyleRole::Past, " PAST "),
-        (false, true) => state.add(StyleRole::Healthy, "▶ running"),
+        (false, true) => state.add(StyleRole::Healthy, "► running"),
         (false, false) => state.add(StyleRole::Title, "paused"),
     }
     let left = usize::from(area.width).saturating_sub(state.width() + 1);

@@ -41,7 +41,7 @@ impl Choice {
             Look::Open => (StyleRole::Text, ""),
             Look::Selected => (StyleRole::Selection, ""),
             Look::Right => (StyleRole::Title, " ✓"),
-            Look::Wrong => (StyleRole::Muted, " ✖"),
+            Look::Wrong => (StyleRole::Muted, " ✗"),
             Look::Other => (StyleRole::Muted, ""),
         };
         let key = if self.look == Look::Selected { style } else { StyleRole::Accent };

@@ -29,7 +29,7 @@ fn missed(screen: &LessonScreen) -> String {
         let given = choice.and_then(|it| choices.get(it));
         let given =
             given.map_or("You skipped it.".to_owned(), |it| format!("You chose: {}.", it.0));
-        format!("✖ {} {given}", markup::plain(&beat.text()))
+        format!("✗ {} {given}", markup::plain(&beat.text()))
     };
     screen.player.missed().into_iter().map(line).collect::<Vec<_>>().join("\n")
 }

@@ -101,7 +101,7 @@ impl Layout<'_> {
 
     fn reply(&self, reply: &Phrase, is_right: bool, inks: &[StyleRole]) -> Vec<Spans> {
         let verdict =
-            if is_right { (StyleRole::Title, "✓ ") } else { (StyleRole::Failure, "✖ ") };
+            if is_right { (StyleRole::Title, "✓ ") } else { (StyleRole::Failure, "✗ ") };
         rows(&reply.pieces, vec![(verdict.0, verdict.1.to_owned())], inks, self.width())
     }
 

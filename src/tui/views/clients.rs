@@ -158,12 +158,12 @@ pub(super) fn append_outcome(row: &mut Row<'_>, call: &Operation, run: &RunView<
         ended.map(|it| format!(" {word} {}", event_glyphs::span(it.latency))).unwrap_or_default()
     };
     let Some((_, outcome)) = call.returned else {
-        row.add(StyleRole::Failure, format!("✖ {}", event_glyphs::gave_up_label(run.words())));
+        row.add(StyleRole::Failure, format!("✗ {}", event_glyphs::gave_up_label(run.words())));
         row.add(StyleRole::Text, latency("after"));
         return row.add(StyleRole::Muted, run.session.rename(&format!(": {}", call.op)));
     };
     let (style, sign) = if has_failed(call, run) {
-        (StyleRole::Failure, "✖ ")
+        (StyleRole::Failure, "✗ ")
     } else {
         (StyleRole::Healthy, "✓ ")
     };
@@ -181,7 +181,7 @@ pub(super) fn append_pending(row: &mut Row<'_>, call: &Operation, now: Instant) 
     );
 }
 
-/// Builds a row with a `✓` or `✖` for each recent request, oldest first, and the number that
+/// Builds a row with a `✓` or `✗` for each recent request, oldest first, and the number that
 /// succeeded.
 fn success_strip<'a>(
     calls: &[Operation],
@@ -194,7 +194,7 @@ fn success_strip<'a>(
     let mut row = Row::new(options.theme);
     for answered in ended.iter().rev() {
         let (glyph, style) =
-            if *answered { ("✓", StyleRole::Healthy) } else { ("✖", StyleRole::Failure) };
+            if *answered { ("✓", StyleRole::Healthy) } else { ("✗", StyleRole::Failure) };
         row.add(style, glyph);
     }
     let answered = ended.iter().filter(|answered| **answered).count();

@@ -312,7 +312,7 @@ impl RoutineCounts {
         let mut row = Row::new(options.theme).say(StyleRole::Muted, format!("{:>9} ", self.at));
         if self.lost > 0 {
             let by = self.lost_by.map_or_else(String::new, |fault| format!(" by {fault}"));
-            row.add(StyleRole::Lost, format!("✖ {} dropped{by}  ", count(self.lost, "message")));
+            row.add(StyleRole::Lost, format!("✗ {} dropped{by}  ", count(self.lost, "message")));
         }
         if self.contained > 0 {
             let by = crate::mechanisms::title(self.contained_by);

@@ -128,7 +128,7 @@ const fn status_style(status: FaultStatus) -> StyleRole {
 const fn severity_glyph(grade: Severity) -> (char, StyleRole) {
     match grade {
         Severity::Deviation | Severity::Breach => ('◆', StyleRole::Error),
-        Severity::Failure => ('✖', StyleRole::Failure),
+        Severity::Failure => ('✗', StyleRole::Failure),
         Severity::Stall => ('‖', StyleRole::Failure),
     }
 }
@@ -348,7 +348,7 @@ fn link_rows<'a>(
     for (at, detail, why) in lost.take(8) {
         let ago = event_glyphs::ago(run.scene.now, at);
         let text = format!(
-            "✖ {} {ago}: {}",
+            "✗ {} {ago}: {}",
             message_label::name_without_value(&detail, None),
             event_glyphs::withheld(why)
         );

@@ -163,7 +163,7 @@ fn loss_row<'a>(loss: &Loss, options: &ViewOptions<'a>, width: usize) -> Row<'a>
     let half = "─".repeat(arrow_length(width) / 2);
     let mut row = Row::new(options.theme)
         .say(StyleRole::Text, format!("{:>4} ", loss.from))
-        .say(StyleRole::Lost, format!("{half}✖{half}"))
+        .say(StyleRole::Lost, format!("{half}╳{half}"))
         .say(StyleRole::Text, format!(" {} ", loss.to));
     row.tab(arrow_length(width) + 11);
     let times = if loss.count > 1 { format!(" ×{}", loss.count) } else { String::new() };

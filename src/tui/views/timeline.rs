@@ -22,7 +22,7 @@ const WIDTH_MIN: u16 = 24;
 const RECORDS_MAX: u32 = 4_000;
 /// The width of the label at each end of the axis.
 const LABEL_WIDTH: u16 = 7;
-const LEGEND: &str = "▲ fault or heal  ✖ failure  ● now";
+const LEGEND: &str = "▲ fault or heal  ✗ failure  ● now";
 /// The width from which the timeline has room for its legend.
 const LEGEND_MIN: u16 = 110;
 
@@ -93,7 +93,7 @@ pub(crate) fn draw(
     }
     // Draw the faults last, because the failures that follow them are many.
     for (kind, glyph, style) in
-        [(Kind::Failure, '✖', StyleRole::Failure), (Kind::Input, '▲', StyleRole::Active)]
+        [(Kind::Failure, '✗', StyleRole::Failure), (Kind::Input, '▲', StyleRole::Active)]
     {
         let milestones = session.milestones().rev().take(MILESTONES_READ_MAX);
         for milestone in milestones.filter(|it| it.kind() == kind && !options.asks) {

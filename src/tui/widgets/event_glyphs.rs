@@ -18,8 +18,8 @@ pub fn mark(record: &Record) -> (char, StyleRole) {
         // Use a neutral dot for messages, because a message's own glyph could be mistaken for an
         // error or a fault in the event list.
         EventKind::Sent { .. } | EventKind::Delivered { .. } => ('·', StyleRole::Message),
-        EventKind::Withheld { .. } => ('✖', StyleRole::Lost),
-        EventKind::Forgot { .. } => ('✖', StyleRole::Active),
+        EventKind::Withheld { .. } => ('✗', StyleRole::Lost),
+        EventKind::Forgot { .. } => ('✗', StyleRole::Active),
         EventKind::Injected(_) | EventKind::Pulled { .. } => ('▲', StyleRole::Active),
         EventKind::Healed(_) | EventKind::Switched { .. } => ('▲', StyleRole::Healed),
         EventKind::Life(process_state) => life_mark(*process_state),
@@ -29,7 +29,7 @@ pub fn mark(record: &Record) -> (char, StyleRole) {
         }
         EventKind::Noted(ProtocolEvent::Contained { .. }) => ('▣', StyleRole::Contained),
         EventKind::Client(ClientReport::Returned { .. }) => ('✓', StyleRole::Healthy),
-        EventKind::Client(ClientReport::GaveUp { .. }) => ('✖', StyleRole::Failure),
+        EventKind::Client(ClientReport::GaveUp { .. }) => ('✗', StyleRole::Failure),
         EventKind::Client(ClientReport::Judged { healthy: true, .. }) => ('⚑', StyleRole::Healthy),
         EventKind::Client(ClientReport::Judged { healthy: false, .. }) => {
             ('⚑', StyleRole::Candidate)

@@ -140,7 +140,7 @@ fn wrong_answer_shows_the_misconception_and_refuting_event() {
     });
     assert_eq!(wrong, Some(0), "the verdict comes first: {dormant:#?}");
     let (verdict, answer) = (dormant.blocks[0].plain(), dormant.blocks[1].plain());
-    assert!(verdict.starts_with("✖ Not correct. You predicted \""), "{verdict}");
+    assert!(verdict.starts_with("✗ Not correct. You predicted \""), "{verdict}");
     assert!(answer.starts_with("The right answer: \""), "{answer}");
     assert!(matches!(dormant.blocks[2], Block::Event { .. }), "{dormant:#?}");
 }

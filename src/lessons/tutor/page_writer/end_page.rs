@@ -56,7 +56,7 @@ impl PageWriter<'_> {
             missed().filter_map(|(step, _)| feedback.get(step.name())).flatten().cloned().collect()
         } else {
             let asked = missed().filter(|_| !tutor.passes()).filter_map(|(step, _)| step.asked());
-            let text = |it| Block::Text(format!("✖ {}", self.fill_placeholders(it, None)));
+            let text = |line| Block::Text(format!("✗ {}", self.fill_placeholders(line, None)));
             asked.map(|it| it.question).map(text).collect()
         };
         sections.push(Section { label: "Missed", blocks });

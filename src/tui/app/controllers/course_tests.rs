@@ -221,7 +221,7 @@ fn one_key_answers_an_exercise_and_the_choices_stay_with_their_marks() {
     let mut state = begin("name-half-green");
     answer(&mut state, false);
     let screen = screen(&mut state);
-    assert!(screen.contains("Gray failure ✓") && screen.contains("Overload ✖"), "{screen}");
+    assert!(screen.contains("Gray failure ✓") && screen.contains("Overload ✗"), "{screen}");
     assert_eq!(guide(&state).tutor().score(), Score { right: 0, asked: 1 });
 }
 
