@@ -66,9 +66,22 @@ fn write(text: &str) {
     let _ = io::stderr().write_all(text.as_bytes());
 }
 
-/// Starts a thread that draws the progress line, if standard error is a terminal that can erase it.
+/// Returns whether standard error is a terminal that can erase a line.
+fn can_erase() -> bool {
+    if !io::stderr().is_terminal() {
+        return false;
+    }
+    // The old Windows console prints escape sequences as text until this call enables them.
+    #[cfg(windows)]
+    if !crossterm::ansi_support::supports_ansi() {
+        return false;
+    }
+    std::env::var_os("TERM").is_none_or(|name| name != "dumb")
+}
+
+/// Starts a thread that draws the progress line, if standard error can show it.
 pub(crate) fn start() {
-    if !io::stderr().is_terminal() || std::env::var_os("TERM").is_some_and(|it| it == "dumb") {
+    if !can_erase() {
         return;
     }
     let began = Instant::now();
