@@ -12,6 +12,7 @@ mod smoke;
 
 mod cli {
     mod audit;
+    mod check;
     mod commands;
     mod design;
     mod glossary;

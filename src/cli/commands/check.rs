@@ -3,15 +3,16 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use crate::cli::files;
+use crate::cli::files::{self, FolderSearch, Skip};
 use crate::cli::idle_lines;
 use crate::cli::output::progress_line::set_task;
-use crate::cli::output::text_layout::wrap_long_lines;
+use crate::cli::output::text_layout::{count, format_thousands, wrap_long_lines};
 use crate::cli::run_within_event_limit::{
     require_fit, require_incident_fit, require_lesson_fit, require_talk_fit, require_what_ifs_fit,
 };
 use crate::cli::{
-    BAD_INPUT, NOT_AS_EXPECTED, Result, former_scenarios, print, print_error, resolve_run_argument,
+    BAD_INPUT, CliError, NOT_AS_EXPECTED, Result, former_scenarios, print, print_error,
+    resolve_run_argument,
 };
 use crate::faults::FaultSpec;
 use crate::lab::incidents::scenario_reference::unknown_name_error;
@@ -31,12 +32,18 @@ use crate::sim::Instant;
 use crate::talks::read_talk;
 use crate::tui::app::talk_rehearsal;
 
+/// The ending of the files that are checked in a folder.
+const ENDING: &str = ".ron";
+
 /// The arguments of `check`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// Files and directories to check [default: the built-in lessons, scenarios and incidents]
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
+    /// Check subdirectories too, except hidden ones and links
+    #[arg(short, long)]
+    recursive: bool,
     /// The random seed of each run [default: 1, or an incident's or saved scenario's own]
     #[arg(long)]
     seed: Option<u64>,
@@ -44,30 +51,104 @@ pub struct Args {
 
 /// Checks every file, continuing after failures, and returns the highest exit code.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let mut worst = 0;
+    let mut codes = Vec::new();
     if args.paths.is_empty() {
         for (name, text) in
             LESSONS.iter().chain(builtin::SCENARIOS).chain(MOMENTS).chain(&incidents::INCIDENTS)
         {
-            worst = worst.max(check_file(name, text.as_bytes(), args.seed)?);
+            codes.push(check_file(name, text.as_bytes(), args.seed)?);
         }
+        print_error(&format_args!(
+            "Checked {}: {}.",
+            count_of(&codes, "built-in file"),
+            tally(&codes)
+        ));
     }
     for path in &args.paths {
         let built_in = incidents::INCIDENTS.iter().find(|(name, _)| path == Path::new(name));
-        if let Some((name, text)) = built_in.filter(|_| !path.exists()) {
-            worst = worst.max(check_file(name, text.as_bytes(), args.seed)?);
-            continue;
+        codes.push(match built_in {
+            Some((name, text)) if !path.exists() => check_file(name, text.as_bytes(), args.seed)?,
+            _ if path.is_dir() => check_folder(path, args)?,
+            _ => file_at(path, args.seed)?,
+        });
+    }
+    Ok(ExitCode::from(codes.into_iter().max().unwrap_or(0)))
+}
+
+/// Checks the files in a folder, and returns the highest exit code. The summary goes to standard
+/// error, because scripts expect standard output to have only the results of files.
+fn check_folder(folder: &Path, args: &Args) -> Result<u8> {
+    let search = FolderSearch::of(folder, ENDING, args.recursive);
+    let mut codes = Vec::new();
+    for file in &search.files {
+        codes.push(file_at(file, args.seed)?);
+    }
+    let name = folder.display();
+    if codes.is_empty() {
+        print_error(&format_args!(
+            "warning: nothing was checked: found no {ENDING} file in {name}"
+        ));
+    } else {
+        let files = count_of(&codes, "file");
+        print_error(&format_args!("Checked {files} in {name}: {}.", tally(&codes)));
+    }
+    for line in omissions(&search, folder) {
+        print_error(&line);
+    }
+    for error in search.errors {
+        print_error(&CliError::from(error));
+        codes.push(BAD_INPUT);
+    }
+    Ok(codes.into_iter().max().unwrap_or(0))
+}
+
+fn count_of(codes: &[u8], noun: &str) -> String {
+    count(codes.len() as u64, noun)
+}
+
+/// Says how many of these exit codes are passes and failures.
+fn tally(codes: &[u8]) -> String {
+    let failed: u64 = codes.iter().map(|code| u64::from(*code != 0)).sum();
+    let passed = codes.len() as u64 - failed;
+    format!("{} passed, {} failed", format_thousands(passed), format_thousands(failed))
+}
+
+/// Describes what the search of `folder` left out, and why.
+fn omissions(search: &FolderSearch, folder: &Path) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (reason, noun, advice) in [
+        (Skip::NotRecursive, "folder", "Add --recursive to check subfolders."),
+        (Skip::Hidden, "hidden folder", "A hidden folder is checked only if you name it."),
+        (Skip::Link, "linked folder", "A linked folder is checked only if you name it."),
+    ] {
+        let mut names = Vec::new();
+        for (path, _) in search.skipped.iter().filter(|(_, skip)| *skip == reason) {
+            names.push(path.strip_prefix(folder).unwrap_or(path).display().to_string());
         }
-        let files = if path.is_dir() { files::by_name(path, ".ron")? } else { vec![path.clone()] };
-        for file in files {
-            worst = worst.max(file_at(&file, args.seed)?);
+        if !names.is_empty() {
+            let folders = count(names.len() as u64, noun);
+            lines.push(format!("Skipped {folders}: {}. {advice}", names.join(", ")));
         }
     }
-    Ok(ExitCode::from(worst))
+    if search.other_files > 0 {
+        let others = count(search.other_files, "file");
+        lines.push(format!("Skipped {others} without the ending {ENDING}."));
+    }
+    for path in &search.truncated {
+        let limit = format_thousands(files::LISTED_MAX as u64);
+        lines.push(format!("warning: only {limit} entries of {} were read", path.display()));
+    }
+    lines
 }
 
 fn file_at(path: &Path, seed: Option<u64>) -> Result<u8> {
-    check_file(&path.display().to_string(), &files::read_bytes(path, FILE_BYTES_MAX as u64)?, seed)
+    match files::read_bytes(path, FILE_BYTES_MAX as u64) {
+        Ok(bytes) => check_file(&path.display().to_string(), &bytes, seed),
+        Err(error) => {
+            print_error(&CliError::from(error));
+            Ok(BAD_INPUT)
+        }
+    }
 }
 
 /// Checks one file, prints the result and returns its exit code.

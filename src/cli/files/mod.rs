@@ -7,6 +7,7 @@
 //! Non-goals: interpreting file contents.
 
 mod app_data;
+mod search_folder;
 mod write_output;
 
 use std::fmt;
@@ -16,6 +17,7 @@ use std::path::{Path, PathBuf};
 
 pub use app_data::{ReadResult, lock, read_kept, remove, set_aside, write, write_new};
 use etcetera::{BaseStrategy, choose_base_strategy};
+pub(crate) use search_folder::{FolderSearch, Skip};
 pub use write_output::write_out;
 
 #[doc(hidden)]

@@ -1,0 +1,72 @@
+//! Finds the files of one kind in a folder, and accounts for everything that it leaves out.
+
+use std::path::{Path, PathBuf};
+
+use super::{FileError, LISTED_MAX, by_name};
+
+/// Why a subfolder was not read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Skip {
+    NotRecursive,
+    Hidden,
+    /// A link could lead in a circle, or out of the folder.
+    Link,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct FolderSearch {
+    /// Each folder's own files come before those of its subfolders, and both are sorted by name.
+    pub files: Vec<PathBuf>,
+    /// The number of visible files with another ending.
+    pub other_files: u64,
+    pub skipped: Vec<(PathBuf, Skip)>,
+    /// The folders that have more entries than `LISTED_MAX`.
+    pub truncated: Vec<PathBuf>,
+    pub errors: Vec<FileError>,
+}
+
+impl FolderSearch {
+    /// Searches `root` for the files whose names end with `ending`.
+    pub fn of(root: &Path, ending: &str, is_recursive: bool) -> FolderSearch {
+        let mut search = FolderSearch::default();
+        let mut pending = vec![root.to_owned()];
+        while let Some(folder) = pending.pop() {
+            match by_name(&folder, "") {
+                Ok(entries) => {
+                    if entries.len() == LISTED_MAX {
+                        search.truncated.push(folder);
+                    }
+                    let subfolders = search.add(entries, ending, is_recursive);
+                    pending.extend(subfolders.into_iter().rev());
+                }
+                Err(error) => search.errors.push(error),
+            }
+        }
+        search
+    }
+
+    /// Records the entries of one folder, and returns the subfolders to read.
+    fn add(&mut self, entries: Vec<PathBuf>, ending: &str, is_recursive: bool) -> Vec<PathBuf> {
+        let mut subfolders = Vec::new();
+        for path in entries {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            let is_hidden = name.starts_with('.');
+            if !path.is_dir() {
+                if name.ends_with(ending) {
+                    self.files.push(path);
+                } else if !is_hidden {
+                    self.other_files += 1;
+                }
+            } else if is_hidden {
+                self.skipped.push((path, Skip::Hidden));
+            } else if path.is_symlink() {
+                self.skipped.push((path, Skip::Link));
+            } else if is_recursive {
+                subfolders.push(path);
+            } else {
+                self.skipped.push((path, Skip::NotRecursive));
+            }
+        }
+        subfolders
+    }
+}
