@@ -36,6 +36,7 @@ const SECTIONS: [Section; 2] = [
         lines: &[
             ("FAULTLAB_CONFIG", "Directory of keys.ron and page.txt"),
             ("FAULTLAB_DATA", "Directory of lesson progress and saved replays"),
+            ("FAULTLAB_NOTE_SECONDS", "Seconds before a slow `check` writes its task to a log"),
             ("FAULTLAB_PAGE", "URL of your web build, used by `link`"),
             ("FAULTLAB_REDUCED_MOTION", "If set, messages are not animated"),
             ("NO_COLOR", "If set, no colours are used"),

@@ -1,7 +1,7 @@
 //! Runs a scenario within the limit on the number of events, and predicts whether it will fit.
 
 use crate::cli::output::progress_line::set_task;
-use crate::cli::output::text_layout::format_thousands;
+use crate::cli::output::text_layout::{count, format_thousands};
 use crate::cli::{CliError, Result};
 use crate::lab::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
@@ -64,9 +64,13 @@ pub(super) fn require_what_ifs_fit(name: &str, file: &ScenarioFile, seed: u64) -
 }
 
 pub(super) fn require_incident_fit(name: &str, incident: &Incident, seed: u64) -> Result<()> {
-    let what_ifs = (0..incident.what_ifs.len()).filter_map(|it| incident.scenario_with(&[it]).ok());
-    let mut all = [incident.scenario().clone()].into_iter().chain(what_ifs);
-    all.try_for_each(|it| require_fit(name, &it, seed, it.until))
+    require_fit(name, incident.scenario(), seed, incident.scenario().until)?;
+    for (index, what_if) in incident.what_ifs.iter().enumerate() {
+        if let Ok(scenario) = incident.scenario_with(&[index]) {
+            require_fit(&format!("{name}: {}", what_if.name), &scenario, seed, scenario.until)?;
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn require_lesson_fit(name: &str, lesson: &Lesson, seed: u64) -> Result<()> {
@@ -124,13 +128,14 @@ fn supervise(
     let limit =
         format!("the limit of {} events (messages and timers)", format_thousands(MOVES_MAX));
     let (mut predictions, mut clock) = (Vec::new(), Instant::ZERO);
+    let nodes = count(scenario.nodes.into(), "node");
     for step in 0..MOVES_MAX / EVENTS_PER_STEP {
+        set_task(&format!("Simulating {nodes}, at {clock} of {until}: {name}"));
         let Some(now) = simulate() else {
             set_task("");
             return Ok(None);
         };
         let batch = now.since(std::mem::replace(&mut clock, now));
-        set_task(&format!("Simulating: {clock} of {until}"));
         // Predict when the run will reach the event limit, from the event rate in this batch. Skip
         // the first batch (`step` 0), because cluster start-up distorts the rate.
         if (1..=AGREEING_PREDICTIONS).contains(&(step as usize)) {

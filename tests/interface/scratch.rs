@@ -31,6 +31,8 @@ impl Scratch {
     pub fn run(&self, args: &[&str]) -> Output {
         let mut command = Command::new(env!("CARGO_BIN_EXE_faultlab"));
         command.env("FAULTLAB_DATA", self.path("data")).env("FAULTLAB_CONFIG", self.path("config"));
+        // Standard error must not depend on how busy the machine is.
+        command.env("FAULTLAB_NOTE_SECONDS", "3600");
         let output = command.current_dir(&self.0).args(args).output().expect("the program runs");
         let [out, err] =
             [output.stdout, output.stderr].map(|it| String::from_utf8(it).expect("it is text"));

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use crate::cli::files::{self, FolderSearch, Skip};
 use crate::cli::idle_lines;
-use crate::cli::output::progress_line::set_task;
+use crate::cli::output::progress_line::{note_if_slow, set_task};
 use crate::cli::output::text_layout::{count, format_thousands, wrap_long_lines};
 use crate::cli::run_within_event_limit::{
     require_fit, require_incident_fit, require_lesson_fit, require_talk_fit, require_what_ifs_fit,
@@ -154,6 +154,7 @@ fn file_at(path: &Path, seed: Option<u64>) -> Result<u8> {
 /// Checks one file, prints the result and returns its exit code.
 fn check_file(name: &str, bytes: &[u8], seed: Option<u64>) -> Result<u8> {
     set_task(&format!("Checking {name}"));
+    note_if_slow();
     match examine(name, bytes, seed) {
         Ok(unmet) if unmet.is_empty() => {
             print(format_args!("{name}: ok\n"))?;
@@ -195,9 +196,11 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     if is_talk(&text) {
         let talk = read_talk(name, &text)?;
         require_talk_fit(name, &talk)?;
+        set_task(&format!("Rehearsing the talk {name}"));
         return Ok(super::present::errors(name, &talk_rehearsal::rehearsal(&talk, seed).1, seed));
     }
     if crate::lab::parse::source_map::has_field(&text, "digest") {
+        set_task(&format!("Replaying {name}"));
         let parted = crate::lab::Replay::from_ron(name, &text)?.reopen()?.parted;
         return Ok(parted.iter().map(ToString::to_string).collect());
     }
@@ -208,6 +211,7 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     }
     require_fit(name, &file.scenario, seed, file.scenario.until)?;
     require_what_ifs_fit(name, &file, seed)?;
+    set_task(&format!("Checking the guarantees of {name}"));
     let (session, spellings) = (finished(file.scenario, seed), Spellings::read(&text));
     match session.idle_line() {
         Some(it) if idle_lines::is_saved(&it, &text) => print_error(&it.warning(name, &text)),
@@ -216,9 +220,14 @@ fn examine(name: &str, bytes: &[u8], chosen_seed: Option<u64>) -> Result<Vec<Str
     }
     let is_new = |it: &Problem| !known.iter().any(|other| other.path.starts_with(&it.path[..2]));
     idle_faults(&session).filter(is_new).for_each(|it| print_error(&it.warning(name, &text)));
-    let what_ifs =
-        file.what_if.iter().filter(|it| !it.is_met(seed)).map(|it| spellings.quote_what_if(it));
-    Ok(unmet_expectations(&session, &spellings).into_iter().chain(what_ifs).collect())
+    let mut unmet = unmet_expectations(&session, &spellings);
+    for what_if in &file.what_if {
+        set_task(&format!("Checking the guarantees of {name}: {}", what_if.change));
+        if !what_if.is_met(seed) {
+            unmet.push(spellings.quote_what_if(what_if));
+        }
+    }
+    Ok(unmet)
 }
 
 /// Runs an incident. Returns its scenario's unmet expectations, and where it misses its sources.
@@ -230,6 +239,7 @@ fn examine_incident(
     let incident = incidents::read(name, text)?;
     let (scenario, seed) = (incident.scenario().clone(), chosen_seed.unwrap_or(incident.seed));
     require_incident_fit(name, incident, seed)?;
+    set_task(&format!("Comparing {name} and its what-ifs with their expected results"));
     let unmet = unmet_expectations(&finished(scenario, seed), &Spellings::read(""));
     let run = incidents::Rerun::new(incident, incident.scenario().clone(), incident.seed).finish();
     Ok((unmet, run.source_mismatches()))
@@ -275,6 +285,7 @@ fn examine_lesson(name: &str, text: &str, seed: u64) -> Result<()> {
             print_error(&problem.warning(name, text));
         }
     }
+    set_task(&format!("Playing every choice of the lesson {name}"));
     let (errors, warnings) =
         (lessons::lint(name, text), crate::tui::app::lint_lesson(name, text).1);
     if !errors.is_empty()

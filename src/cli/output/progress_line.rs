@@ -2,10 +2,11 @@
 //! come.
 //!
 //! A background thread draws the line, so every command has one without reporting anything itself.
-//! A command that knows more describes its current task with [`set_task`].
+//! A command that knows more describes its current task with [`set_task`]. A log cannot show the
+//! line, so [`note_if_slow`] writes the task there now and then.
 
 use std::io::{self, IsTerminal, Write};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, Once, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -16,6 +17,9 @@ use crate::experiments::harness::trials::job_counts;
 /// How long a command must run before the progress line appears.
 const DELAY: Duration = Duration::from_secs(1);
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
+/// How long a piece of work must run before a log gets a note, unless `NOTE_VARIABLE` is set.
+const NOTE_DELAY: Duration = Duration::from_secs(10);
+const NOTE_VARIABLE: &str = "FAULTLAB_NOTE_SECONDS";
 /// Moves the cursor to the start of the line and erases the line.
 const ERASE: &str = "\r\x1b[K";
 /// Escape sequences that turn line wrapping off and on, so that a long progress line stays on one
@@ -27,10 +31,18 @@ struct Line {
     task: String,
     is_shown: bool,
     is_stopped: bool,
+    watch: Option<Watch>,
+}
+
+/// The timer of the work that [`note_if_slow`] was last called for.
+struct Watch {
+    began: Instant,
+    /// The time since `began` at which the next note is due.
+    due: Duration,
 }
 
 static LINE: Mutex<Line> =
-    Mutex::new(Line { task: String::new(), is_shown: false, is_stopped: false });
+    Mutex::new(Line { task: String::new(), is_shown: false, is_stopped: false, watch: None });
 
 fn line() -> MutexGuard<'static, Line> {
     LINE.lock().unwrap_or_else(PoisonError::into_inner)
@@ -41,6 +53,16 @@ impl Line {
         let status = status(&self.task, job_counts());
         write(&format!("{ERASE}{NO_WRAP}[{} s] {status}{WRAP}", elapsed.as_secs()));
         self.is_shown = true;
+    }
+
+    /// Writes the task as an ordinary line if that is due. Each note doubles the wait for the next.
+    fn note(&mut self) {
+        let Some(watch) = &mut self.watch else { return };
+        let elapsed = watch.began.elapsed();
+        if elapsed >= watch.due {
+            watch.due = elapsed * 2;
+            write(&format!("[{} s] {}\n", elapsed.as_secs(), status(&self.task, job_counts())));
+        }
     }
 
     fn erase(&mut self) {
@@ -97,11 +119,32 @@ pub(crate) fn start() {
     });
 }
 
+/// Starts to time a piece of work. If it is slow and standard error cannot show the progress line,
+/// the current task is written there instead.
+pub(crate) fn note_if_slow() {
+    static THREAD: Once = Once::new();
+    if can_erase() {
+        return;
+    }
+    let seconds = std::env::var(NOTE_VARIABLE).ok().and_then(|text| text.parse().ok());
+    let due = seconds.map_or(NOTE_DELAY, Duration::from_secs);
+    line().watch = Some(Watch { began: Instant::now(), due });
+    THREAD.call_once(|| {
+        thread::spawn(|| {
+            while !line().is_stopped {
+                thread::sleep(REDRAW_INTERVAL);
+                line().note();
+            }
+        });
+    });
+}
+
 /// Erases the progress line and stops redrawing it. Call this before exiting or starting the
 /// terminal UI.
 pub(crate) fn stop() {
     let mut line = line();
     line.is_stopped = true;
+    line.watch = None;
     line.erase();
 }
 

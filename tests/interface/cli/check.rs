@@ -1,5 +1,8 @@
 //! Tests that `faultlab check` says what it has checked, and what it has not.
 
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+
 use crate::scratch::Scratch;
 
 const VALID: &str = r#"Scenario(title: "t", protocol: Raft(), nodes: 1, until: "1ms")"#;
@@ -59,4 +62,22 @@ fn a_loop_of_links_is_not_followed_and_a_broken_link_stops_no_other_check() {
     let checked = scratch.run(&["check", "--recursive", "course"]);
     assert_eq!((checked.code, checked.out.as_str()), (Some(2), "course/b.ron: ok\n"));
     assert!(checked.err.contains("Skipped 1 linked folder: up."), "{checked:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_long_check_tells_a_log_what_it_is_simulating() {
+    let scratch = Scratch::new();
+    let what_if = r#", what_if: {"nodes = 1000, until = 1h": Held("election safety")})"#;
+    scratch.write("big.ron", VALID.strip_suffix(')').expect("it ends so").to_owned() + what_if);
+    let mut command = Command::new(env!("CARGO_BIN_EXE_faultlab"));
+    command.current_dir(scratch.path("")).args(["check", "big.ron"]).stderr(Stdio::piped());
+    let mut child = command.env("FAULTLAB_NOTE_SECONDS", "0").spawn().expect("it starts");
+    let log = BufReader::new(child.stderr.take().expect("it is piped"));
+    let note =
+        log.lines().map_while(Result::ok).find(|line| line.contains("Simulating 1,000 nodes"));
+    child.kill().expect("it can be stopped");
+    child.wait().expect("it ends");
+    let note = note.expect("there is a note");
+    assert!(note.ends_with("of 3600.000s: big.ron: nodes = 1000, until = 1h"), "{note}");
 }

@@ -13,6 +13,8 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
 pub fn faultlab(arguments: &[&str]) -> Output {
     let mut command = Command::new(PROGRAM);
     command.args(arguments).stdin(Stdio::null()).env_remove("RUST_BACKTRACE");
+    // Standard error must not depend on how busy the machine is.
+    command.env("FAULTLAB_NOTE_SECONDS", "3600");
     command.output().expect("the program starts")
 }
 
