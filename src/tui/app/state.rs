@@ -349,7 +349,11 @@ impl State {
             return self.say(format!("There is no theme `{name}`."));
         };
         self.theme = theme.with_names(self.scenario().map(Names::of).unwrap_or_default());
-        if let Some(Err(reason)) = self.app().keep_theme.map(|keep| keep(name)) {
+        let Some(keep) = self.app().keep_theme else { return };
+        // A talk's theme suits the room, and a talk does not open with the saved one.
+        if self.show.is_some() {
+            self.say(format!("Theme: {name}. To start a talk with it, add --theme {name}."));
+        } else if let Err(reason) = keep(name) {
             self.say(reason);
         }
     }

@@ -570,6 +570,21 @@ fn a_chosen_theme_is_remembered_and_a_flag_overrides_it() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_theme_that_is_chosen_in_a_talk_is_not_remembered() {
+    let scratch = crate::scratch::Scratch::new();
+    let data = scratch.path("data");
+    let variables = [("FAULTLAB_DATA", data.to_str().unwrap())];
+    let mut pty = Pty::start(PROGRAM, &["present", "blocking"], &variables, (80, 24));
+    pty.wait_text("quit");
+    pty.send("\x1b[6~:");
+    pty.wait_text(" Search ");
+    pty.send("high-contrast theme\r");
+    pty.wait_text("add --theme high-contrast");
+    assert!(!data.join("theme.txt").exists());
+}
+
+#[test]
 fn a_folder_does_not_hide_a_built_in_name() {
     let scratch = crate::scratch::Scratch::new();
     for args in [["learn", "exam"], ["present", "blocking"], ["lab", "steady"]] {
