@@ -60,7 +60,11 @@ pub(super) fn file_stem(name: &str) -> &str {
 
 /// Lists the runs and lessons that can be chosen.
 pub(super) fn all_choices<'a>(context: &Context<'a>) -> Vec<Choice<'a>> {
-    let open = context.lab.map(|lab| lab.name.as_str()).or(context.stacked).map(Choice::Return);
+    let run = context.lab.map(|lab| match &lab.guide {
+        Some(lesson) => lesson.page.title.as_str(),
+        None => lab.name.as_str(),
+    });
+    let open = run.or(context.stacked).map(Choice::Return);
     let listed = context.home_entries.iter().map(Choice::Listed);
     open.into_iter().chain([Choice::FirstRun]).chain(listed).collect()
 }

@@ -134,7 +134,7 @@ fn a_returning_user_sees_where_they_left_off() {
     press(&mut state, "right enter");
     assert_eq!(run_name(&state), "silence-five");
     press(&mut state, "H");
-    shows(&mut state, ["► Resume  silence-five"]);
+    shows(&mut state, ["► Resume  Break it: too many crashes"]);
 }
 
 #[test]
