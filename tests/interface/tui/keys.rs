@@ -240,3 +240,14 @@ fn single_steps_and_the_protocol_menu_still_have_actions() {
     }
     assert!(press(&mut state, "").contains("Replace this run"));
 }
+
+#[test]
+fn the_sample_keymap_in_the_manual_displaces_no_default() {
+    let page = include_str!("../../../docs/lab.md");
+    let sample = page.lines().find(|line| line.starts_with("{ \"run\"")).expect("a sample");
+    let mut keymap = Keymap::default();
+    assert_eq!(keymap.take("keys.ron", sample), []);
+    let added = keymap.keys(Action::Run).pop().expect("it has keys");
+    let defaults = include_str!("../../../assets/keys.ron");
+    assert!(!defaults.contains(&format!("\"{added}\"")), "`{added}` has an action by default");
+}
