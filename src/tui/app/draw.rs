@@ -64,9 +64,13 @@ pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buf
     let screen = notice.screen_area(area);
     let rest = draw_homework(&context, screen, buf);
     draw_front(state, &context, rest, buf, &mut drawn);
-    notice.draw(&state.theme, area, buf);
     // Nothing may follow the token, or a selection to the end of the window would include it.
-    draw_overlay(state, if state.shows_token() { area } else { screen }, buf, &mut drawn);
+    if state.shows_token() {
+        draw_overlay(state, area, buf, &mut drawn);
+    } else {
+        draw_overlay(state, screen, buf, &mut drawn);
+        notice.draw(&state.theme, area, buf);
+    }
     state.theme.finish(area, buf);
     drawn
 }
@@ -79,7 +83,7 @@ fn draw_front(
     drawn: &mut Drawn,
 ) {
     // A page leaves only one row to the footer, and a status message covers its end.
-    let page = Rect { height: area.height - status_rows(area).min(1), ..area };
+    let page = Rect { height: area.height - status_rows(state, area).min(1), ..area };
     match context.front {
         Front::Home => {
             home::draw(&state.home, state.app().showcase.as_ref(), context, page, buf, drawn);
@@ -127,14 +131,19 @@ fn draw_front(
 }
 
 /// Returns the rows for the footer and the status message.
-fn status_rows(area: Rect) -> u16 {
+fn status_rows(state: &State, area: Rect) -> u16 {
     let is_narrow = area.width < MESSAGE_BREAKPOINTS.0 && area.height >= MESSAGE_BREAKPOINTS.1;
-    (area.height - HEIGHT_MIN).min(if is_narrow { 3 } else { 2 })
+    let wanted = if is_narrow { 3 } else { 2 };
+    // The entries of the home screen leave room at any height.
+    if matches!(state.front(), Front::Home) {
+        return wanted;
+    }
+    wanted.min(area.height - HEIGHT_MIN)
 }
 
 /// Draws the status message and the footer, with `gap` rows between them.
 fn draw_status(state: &State, gap: u16, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    let bottom = split_top(area, area.height - status_rows(area).max(1)).1;
+    let bottom = split_top(area, area.height - status_rows(state, area).max(1)).1;
     draw_status_message(state, Rect { y: bottom.y - gap, ..bottom }, buf);
     if bottom.height > 1 {
         page_footer(state).0.draw(&state.context(), bottom.inner(Margin::new(1, 0)), buf, drawn);
@@ -211,7 +220,8 @@ fn draw_details(
     let classes =
         failure_class_keys::rows(&state.keymap, &lab.faults, &state.theme, area.width - 2);
     let bar = if area.height >= CLASS_BAR_HEIGHT_MIN { classes.len() as u16 } else { 0 };
-    let (panes, hits) = (split_top(area, area.height - status_rows(area) - bar).0, &mut drawn.hits);
+    let (panes, hits) =
+        (split_top(area, area.height - status_rows(state, area) - bar).0, &mut drawn.hits);
     with_run_view(&state.context(), lab, |moment, options| {
         if !lab.zoomed && !lab.details && panes.height >= PORTRAIT_HEIGHT_MIN {
             return side_by_side::alone(&moment, options, lab.picture, panes, buf, hits);

@@ -22,6 +22,8 @@ pub(crate) fn handle_mouse(state: &mut State, does: Mouse, at: Position) -> bool
     match does {
         // The user is selecting the token.
         _ if state.shows_token() => return false,
+        // This row has the line that asks for a larger window.
+        Mouse::Press if (state.screen_size().1..state.size.1).contains(&at.y) => return false,
         Mouse::Press => handle_click(state, at),
         Mouse::Drag => {
             if state.over.is_some() || pane_at(state, at) != Some(Pane::Timeline) {

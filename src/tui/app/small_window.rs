@@ -16,13 +16,16 @@ use crate::tui::{incident, overview};
 /// whose window cannot be enlarged.
 const CAN_ENLARGE: bool = cfg!(feature = "terminal");
 
+/// The least height at which the detail panes and the boards have their keys.
+const FOOTER_HEIGHT_MIN: u16 = HEIGHT_MIN + 2;
+
 /// Where the line is drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Notice {
     Hidden,
     /// In the last row, which the screen gives up. Nothing on the screen moves down.
     BelowScreen,
-    /// In place of the title, because the screen would lose its layout with one row less.
+    /// In place of the title, because the screen would lose its picture or its keys with one row less.
     OverTitle,
 }
 
@@ -32,7 +35,14 @@ impl Notice {
             return Notice::Hidden;
         }
         let needs_every_row = match front {
+            // Its first row offers to resume a run.
+            Front::Home => window.height < HEIGHT_MIN,
             _ if window.height <= HEIGHT_MIN => true,
+            Front::Lab(_) | Front::Board(_) | Front::Slide(..)
+                if window.height <= FOOTER_HEIGHT_MIN =>
+            {
+                true
+            }
             Front::Lab(_) => window.height == overview::LEAST.1,
             Front::Incident(_) => window.height == incident::STORY_HEIGHT_MIN,
             _ => false,
@@ -51,7 +61,10 @@ impl Notice {
             Rect { width: text.len() as u16, height: 1, ..window }.intersection(buf.area);
         match self {
             Notice::Hidden => return,
-            Notice::BelowScreen => line.y = window.bottom() - 1,
+            Notice::BelowScreen => {
+                line.y = window.bottom() - 1;
+                clear_area(theme, Rect { width: window.width, ..line }, buf);
+            }
             Notice::OverTitle => {
                 let title = Rect { width: window.width, ..line }.intersection(buf.area);
                 let end = next_gap(buf, title, line.right());

@@ -47,6 +47,10 @@ pub(super) fn draw(
         1 => _ = charts.pop(),
         _ => charts.truncate(1),
     }
+    // That goes too if it would push keys off the screen.
+    if rows.len() + charts.len() + table.len() + controls.len() > height {
+        charts.clear();
+    }
     rows.extend(charts);
     for node in seen.telemetry.system.nodes() {
         let y = frame.area.y + (rows.len() + 1 + node.0) as u16;

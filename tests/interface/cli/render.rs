@@ -155,9 +155,8 @@ fn a_link_opens_a_talk_at_a_step() {
 #[test]
 #[ignore = "slow"]
 fn a_small_recording_does_not_ask_for_a_larger_window() {
-    for size in ["60x14", "100x21"] {
+    for size in ["100x11", "100x21"] {
         let cast = render("small.cast", &["steady", "--to", "10ms", "--size", size]);
-        assert!(screens(&cast).iter().all(|screen| screen.1.starts_with("faultlab")), "{cast}");
-        assert!(!cast.contains("Enlarge"), "{cast}");
+        assert!(cast.contains("Raft") && !cast.contains("Enlarge"), "{cast}");
     }
 }

@@ -145,6 +145,7 @@ fn every_screen_shows_the_common_keys_and_comes_back_from_help_glossary_and_sear
             }
             assert_eq!(play(&mut state, "esc"), before, "{what} {keys} {key}");
         }
+        super::small_window::assert_notice_only_when_small(&mut state);
     }
 }
 

@@ -90,7 +90,9 @@ fn the_home_screen_has_its_pitch_six_entries_and_a_cluster_that_runs() {
         let mut state = at_home(size);
         let pitch = ["Inject a fault", "then a failure", "n1", "n3", "leader", "follower"];
         shows(&mut state, ENTRIES.into_iter().chain(pitch));
-        let above_footer = state.drawn.rows.iter().filter(|it| it.0.y + 1 < state.size.1);
+        let footer = screen(&mut state).lines().position(|row| row.contains("? help"));
+        let footer = footer.expect("the keys are shown") as u16;
+        let above_footer = state.drawn.rows.iter().filter(|row| row.0.y < footer);
         assert_eq!(above_footer.count(), ENTRIES.len());
         let mut frames = String::new();
         for _ in 0..30 {
