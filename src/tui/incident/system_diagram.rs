@@ -13,6 +13,7 @@ use unicode_width::UnicodeWidthStr;
 use super::screen_layout::tone_style;
 use super::user_faults::UserFault;
 use crate::lab::incidents::{Case, Element, IncidentRun, Tone};
+use crate::tui::widgets::cells;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
@@ -240,7 +241,7 @@ impl<'a> SystemDiagram<'a> {
 
     fn draw_centred(&self, row: &Row<'_>, area: Rect, buf: &mut Buffer) {
         let left = area.width.saturating_sub(row.width() as u16) / 2;
-        buf.set_style(area, self.theme.ink(StyleRole::Text));
+        cells::paint(buf, area, self.theme.ink(StyleRole::Text));
         row.draw(Rect { x: area.x + left, width: area.width - left, ..area }, buf);
     }
 

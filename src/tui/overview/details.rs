@@ -7,6 +7,7 @@ use super::summary::RunSummary;
 use super::{RowAllocator, cluster, draw_topology, lane_chart};
 use crate::causes::attribution::Blames;
 use crate::lab::Origin;
+use crate::tui::widgets::cells;
 
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use crate::tui::views::{
@@ -175,7 +176,7 @@ impl Details<'_> {
         if area.is_empty() {
             return;
         }
-        buf.set_style(area, options.ink(StyleRole::Text));
+        cells::paint(buf, area, options.ink(StyleRole::Text));
         if pane_layout::too_small(area) {
             return too_small(options.theme, area, buf);
         }

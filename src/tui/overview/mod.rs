@@ -52,6 +52,7 @@ use crate::faults::Target;
 use crate::lab::{Fault, FaultStatus, Incident};
 use crate::sim::{Address, EventId};
 use crate::tui::overview::footer::failure_class_keys;
+use crate::tui::widgets::cells;
 use crate::tui::widgets::key_row;
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::styled_row::Row;
@@ -158,7 +159,7 @@ pub(crate) fn draw_summary(
     hits: &mut Vec<Hit>,
 ) -> Vec<KeySpot> {
     let (run, area) = (summary.moment, area.intersection(buf.area));
-    buf.set_style(area, options.ink(StyleRole::Text));
+    cells::paint(buf, area, options.ink(StyleRole::Text));
     let size = headline_size(area);
     let mut rows = draw_heading(&Heading::of(summary), summary, options, controls, area, buf);
     let area = area.inner(Margin::new(1, 0));
@@ -286,8 +287,8 @@ fn draw_keys(
 ) -> Vec<KeySpot> {
     let (keymap, area) = (controls.keymap, rows.remaining);
     let named = |actions: &[Action]| -> Vec<(String, String)> {
-        let is_wanted = |key: &String| actions.iter().any(|action| keymap.key(*action) == *key);
-        controls.keys.iter().filter(|(key, _)| is_wanted(key)).cloned().collect()
+        let wanted: Vec<String> = actions.iter().map(|action| keymap.key(*action)).collect();
+        controls.keys.iter().filter(|(key, _)| wanted.contains(key)).cloned().collect()
     };
     let mut keys = named(&[Action::Heal, Action::Run, Action::Why]);
     // Until there is a fault to heal or explain, the way out has their place.

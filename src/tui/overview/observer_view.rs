@@ -19,6 +19,7 @@ use crate::lab::{Kind, Session};
 use crate::sim::{Address, Instant, NodeSnapshot, ProcessState, Span};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::cells;
 use crate::tui::widgets::event_glyphs::{ago, instant, span};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -69,7 +70,7 @@ pub fn side_by_side(
 ) {
     let Some(first) = lanes.first() else { return };
     let area = area.intersection(buf.area);
-    buf.set_style(area, options.ink(StyleRole::Text));
+    cells::paint(buf, area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let mut rows = RowAllocator { remaining: area };
     draw_header(&RunSummary::read(&first.moment), options, controls, rows.top(1), buf);

@@ -26,6 +26,7 @@ use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::assessment_text::fate;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::cells;
 use crate::tui::widgets::event_glyphs::{format_over_bound, instant, span};
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::theme::StyleRole;
@@ -134,7 +135,7 @@ pub(crate) fn draw_with_buttons(
     hits: &mut Vec<Hit>,
 ) -> Vec<KeySpot> {
     let area = area.intersection(buf.area);
-    buf.set_style(area, options.ink(StyleRole::Text));
+    cells::paint(buf, area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let Runs { lanes, summaries, caption } = *runs;
     let Some(first) = summaries.first() else { return Vec::new() };
@@ -183,7 +184,7 @@ pub(crate) fn draw_with_caption(
     hits: &mut Vec<Hit>,
 ) {
     let area = area.intersection(buf.area);
-    buf.set_style(area, options.ink(StyleRole::Text));
+    cells::paint(buf, area, options.ink(StyleRole::Text));
     let summaries: Vec<RunSummary<'_>> =
         lanes.iter().map(|lane| RunSummary::read(&lane.moment)).collect();
     let Some((first, card)) = summaries.first().zip(controls.card.as_ref()) else { return };
@@ -256,7 +257,7 @@ pub fn alone(
     hits: &mut Vec<Hit>,
 ) {
     let area = area.intersection(buf.area);
-    buf.set_style(area, options.ink(StyleRole::Text));
+    cells::paint(buf, area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let summary = RunSummary::read(run);
     let verdict = Headline::read(&summary);

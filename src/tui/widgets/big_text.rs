@@ -5,8 +5,6 @@
 //! wide and takes four rows. The spare half row is at the top, so that letters do not touch the
 //! line above.
 
-use unicode_width::UnicodeWidthStr;
-
 /// A font: each character with its pixel rows, separated by `/`.
 type Font = [(char, &'static str); 37];
 
@@ -114,13 +112,20 @@ impl Size {
     }
 }
 
+/// The width of a character that has no letter, in pixels.
+const GAP: usize = 2;
+
+const fn alphabet(size: Size) -> &'static [(char, &'static str)] {
+    match size {
+        Size::Small => &SMALL,
+        Size::Tall | Size::Huge => &TALL,
+    }
+}
+
 /// Renders a word in block letters, as rows of equal width. Characters other than capital letters,
 /// digits and `%` become gaps.
 pub fn big(word: &str, size: Size) -> Vec<String> {
-    let alphabet = match size {
-        Size::Small => &SMALL,
-        Size::Tall | Size::Huge => &TALL,
-    };
+    let alphabet = alphabet(size);
     let letters: Vec<Vec<&str>> = word
         .chars()
         .map(|letter| {
@@ -135,7 +140,7 @@ pub fn big(word: &str, size: Size) -> Vec<String> {
         let mut line = String::new();
         for letter in &letters {
             let row = pixels.checked_sub(1).and_then(|row| letter.get(row)).copied();
-            let blank = letter.first().map_or(2, |row| row.len());
+            let blank = letter.first().map_or(GAP, |row| row.len());
             line.push_str(row.unwrap_or(&"........"[..blank]));
             line.push('.');
         }
@@ -164,7 +169,12 @@ pub fn big(word: &str, size: Size) -> Vec<String> {
 
 /// Returns the width of a word in block letters, in columns.
 pub fn width(word: &str, size: Size) -> u16 {
-    big(word, size).first().map_or(0, |row| row.width() as u16)
+    let mut pixels = 0;
+    for letter in word.chars() {
+        let found = alphabet(size).iter().find(|(known, _)| *known == letter);
+        pixels += found.and_then(|(_, rows)| rows.find('/')).unwrap_or(GAP) + 1;
+    }
+    pixels as u16 * if size == Size::Huge { 2 } else { 1 }
 }
 
 #[cfg(test)]
@@ -188,6 +198,10 @@ mod tests {
         assert_eq!(big("NO", Size::Small), rows);
         assert_eq!(big("NO", Size::Tall).len(), 4);
         assert!(width("NO LEADER", Size::Tall) <= 54);
+        for size in [Size::Small, Size::Tall, Size::Huge] {
+            let columns = big("WIN 9%?", size)[0].chars().count();
+            assert_eq!(usize::from(width("WIN 9%?", size)), columns);
+        }
         assert_eq!(width("NO", Size::Huge), 2 * width("NO", Size::Tall));
     }
 }

@@ -8,6 +8,7 @@ use unicode_width::UnicodeWidthStr;
 use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
 use crate::lab::text::typography;
+use crate::tui::widgets::cells;
 use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::draw_rows;
 
@@ -60,13 +61,14 @@ impl Canvas<'_> {
         let (style, text) = (self.style(style_role), self.theme.tell(text));
         let room = usize::from(area.right() - x);
         let has_words = || text.contains(char::is_alphanumeric);
-        if text.width() > room && has_words() {
+        // No text has more columns than bytes, and bytes are quicker to count.
+        if text.len() > room && text.width() > room && has_words() {
             // The text is too long, so cut it at a word boundary. Report the row as full even if
             // some cells remain, so that the caller appends nothing after the cut.
-            self.buf.set_stringn(x, y, clip(&text, room), room, style);
+            cells::write(self.buf, (x, y), &clip(&text, room), room, style);
             return area.right();
         }
-        self.buf.set_stringn(x, y, text, room, style).0
+        cells::write(self.buf, (x, y), &text, room, style)
     }
 
     /// Writes the first of the alternative texts that fits in the top row of `at`. Writes nothing
@@ -121,12 +123,13 @@ impl Canvas<'_> {
         let [one, two, three, four, across, down] = wall.glyphs();
         let inside = usize::from(at.width - 2);
         let line = |left: char, middle: char, right: char| {
-            let middle: String = std::iter::repeat_n(middle, inside).collect();
+            let middle = middle.to_string().repeat(inside);
             format!("{left}{middle}{right}")
         };
         self.put(at.x, at.y, &line(one, across, two), style);
+        let walls = line(down, ' ', down);
         for y in at.y + 1..at.bottom() - 1 {
-            self.put(at.x, y, &line(down, ' ', down), style);
+            self.put(at.x, y, &walls, style);
         }
         self.put(at.x, at.bottom() - 1, &line(four, across, three), style);
     }

@@ -3,14 +3,14 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Rect};
 use ratatui::style::Style;
-use ratatui::widgets::{Block, Clear, Widget};
+use ratatui::widgets::{Block, Widget};
 
+use crate::tui::widgets::cells;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Clears an area and fills it with the theme's background.
 pub(crate) fn clear_area(theme: &Theme, area: Rect, buf: &mut Buffer) {
-    Clear.render(area, buf);
-    buf.set_style(area, theme.ink(StyleRole::Text));
+    cells::clear(buf, area, theme.ink(StyleRole::Text));
 }
 
 /// Draws an empty box centred in `area` and returns its inner area.
@@ -35,6 +35,6 @@ pub(crate) fn draw_centred_box(
 pub(crate) fn put(buf: &mut Buffer, area: Rect, row: u16, text: &str, style: Style) {
     let area = area.intersection(buf.area);
     if row < area.height {
-        buf.set_stringn(area.x, area.y + row, text, area.width.into(), style);
+        cells::write(buf, (area.x, area.y + row), text, area.width.into(), style);
     }
 }

@@ -3,6 +3,7 @@
 pub(crate) mod assessment_text;
 pub mod big_text;
 pub(crate) mod canvas;
+pub(crate) mod cells;
 pub(crate) mod drawing;
 pub mod event_glyphs;
 pub(crate) mod key_row;

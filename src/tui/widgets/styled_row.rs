@@ -5,7 +5,6 @@ use std::borrow::Cow;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
-use ratatui::text::{Line, Span};
 use unicode_width::UnicodeWidthStr;
 
 use super::split_long_words::wide_breaks;
@@ -13,6 +12,7 @@ use super::theme::{StyleRole, Theme};
 pub(crate) use crate::lab::text::typography::capitalised;
 use crate::sim::Instant;
 use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::cells;
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::Spans;
@@ -94,8 +94,14 @@ impl<'a> Row<'a> {
         rows.into_iter().map(|it| Row::of(self.theme, it)).collect()
     }
 
-    fn line(&self) -> Line<'_> {
-        self.spans.iter().map(|(style, text)| Span::styled(text, self.theme.ink(*style))).collect()
+    /// Writes as much as fits into `width` columns of `area`, and returns the column after it.
+    fn write(&self, area: Rect, width: u16, buf: &mut Buffer) -> u16 {
+        let mut x = area.x;
+        for (style, text) in &self.spans {
+            let room = usize::from(area.x + width - x);
+            x = cells::write(buf, (x, area.y), text, room, self.theme.ink(*style));
+        }
+        x
     }
 
     /// Draws the row on the first line of `area`. A row that is too long is shortened as by `clip`.
@@ -106,15 +112,15 @@ impl<'a> Row<'a> {
         }
         // Earlier content, such as a dim border, must not affect the text.
         let place = Rect { width: area.width.min(self.width as u16), height: 1, ..area };
-        buf.set_style(place, Style::reset().patch(self.theme.ink(StyleRole::Text)));
+        cells::paint(buf, place, Style::reset().patch(self.theme.ink(StyleRole::Text)));
         if self.width <= usize::from(area.width) {
-            buf.set_line(area.x, area.y, &self.line(), area.width);
+            self.write(area, area.width, buf);
             return;
         }
         let text = spans::plain(&self.spans);
         let (kept, is_cut) = whole_words(&text, usize::from(area.width));
         area.columns().for_each(|column| _ = buf[(column.x, area.y)].set_char(' '));
-        let (end, _) = buf.set_line(area.x, area.y, &self.line(), kept.width() as u16);
+        let end = self.write(area, kept.width() as u16, buf);
         if is_cut {
             buf[(end, area.y)].set_symbol("…");
         }

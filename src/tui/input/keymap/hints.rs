@@ -29,7 +29,14 @@ impl Hints<'_> {
 
     /// Returns the display name of a command's first key, or an empty string if it is unbound.
     pub fn name(self, command: impl Into<Command>) -> String {
-        self.names(command.into()).next().unwrap_or_default()
+        let command = command.into();
+        // A frame names dozens of keys, and nearly all are bound on its own screen.
+        for binding in &self.keymap.bindings {
+            if binding.scope == self.scope && binding.command == command {
+                return self.keymap.display(binding.key);
+            }
+        }
+        self.names(command).next().unwrap_or_default()
     }
 
     /// Names the first keys of related commands in one word: `↑↓`, `1-9` or `PageUp/PageDown`.

@@ -15,6 +15,7 @@ use crate::lab::text::fault_descriptions::names;
 use crate::lab::walkthrough::{Moment, Outcome, Verdict, wording};
 use crate::tui::views::view_inputs::{Hit, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::cells;
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
@@ -159,7 +160,7 @@ impl Contrast {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) -> Vec<KeySpot> {
-        buf.set_style(area, options.ink(StyleRole::Text));
+        cells::paint(buf, area, options.ink(StyleRole::Text));
         let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
         let mut rows = RowAllocator { remaining: area };
         draw_header(&runs.summaries[0], options, controls, rows.top(1), buf);

@@ -18,6 +18,7 @@ use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::cells;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -57,7 +58,7 @@ pub fn draw(
         return;
     };
     let area = area.intersection(buf.area);
-    buf.set_style(area, options.ink(StyleRole::Text));
+    cells::paint(buf, area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let mut rows = RowAllocator { remaining: area };
     draw_key_hints(controls, options, rows.bottom(1), buf);

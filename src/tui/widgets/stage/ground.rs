@@ -117,7 +117,12 @@ impl Ground {
     }
 
     pub fn fill(&mut self, area: Rect, to: Use) {
-        area.positions().for_each(|at| self.set(at, to));
+        let area = area.intersection(self.area);
+        for row in area.rows() {
+            if let Some(first) = self.index(row.as_position()) {
+                self.uses[first..first + usize::from(row.width)].fill(to);
+            }
+        }
     }
 
     /// Returns how much a line between two cards should avoid a cell. The worst is a third card,
