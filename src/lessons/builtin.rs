@@ -1,5 +1,7 @@
 //! The built-in lessons.
 
+use std::sync::LazyLock;
+
 use super::format::Lesson;
 use super::parse_lesson::read_lesson;
 use crate::lab::Report;
@@ -156,21 +158,28 @@ pub(crate) fn label(name: &str) -> String {
 
 /// Returns the index of the lesson of the course that offers this exercise.
 pub(crate) fn lesson_with_exercise(name: &str) -> Option<usize> {
-    let offers = |it: &str| it.split('"').any(|part| part == name);
-    (0..COURSE).find(|it| {
-        TASKS[*it] == name || builtin::field(LESSONS[*it].1, "exercises").is_some_and(offers)
-    })
+    (0..COURSE).find(|index| TASKS[*index] == name || exercises(*index).contains(&name))
+}
+
+/// Lists the `exercises` of the lesson of the course with this index, without parsing it.
+fn exercises(index: usize) -> &'static [&'static str] {
+    static ALL: LazyLock<Vec<Vec<&str>>> = LazyLock::new(|| {
+        let names = |text| {
+            let list = builtin::field(text, "exercises").unwrap_or_default();
+            list.split('"').skip(1).step_by(2).collect()
+        };
+        LESSONS[..COURSE].iter().map(|(_, text)| names(text)).collect()
+    });
+    &ALL[index]
 }
 
 /// Returns what a learner is ready for after a built-in exercise. A task leads on through the course,
 /// and any other exercise first to the next one of its lesson.
 pub(crate) fn after_exercise(name: &str) -> Option<&'static str> {
     next_in_course(name).or_else(|| {
-        let (lesson, text) = LESSONS[lesson_with_exercise(name)?];
-        let story = super::story::read(lesson, text).ok()?;
-        let next = story.exercises.iter().skip_while(|it| *it != name).nth(1);
-        let known = LESSONS.iter().map(|it| it.0).find(|it| next.is_some_and(|next| next == it));
-        known.or_else(|| next_in_course(lesson))
+        let index = lesson_with_exercise(name)?;
+        let next = exercises(index).iter().skip_while(|exercise| **exercise != name).nth(1);
+        next.copied().or_else(|| next_in_course(LESSONS[index].0))
     })
 }
 

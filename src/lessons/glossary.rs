@@ -1,10 +1,11 @@
 //! The glossary: technical terms, each with a definition and a lesson or scenario that shows it.
 
-use std::sync::OnceLock;
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, OnceLock};
 
 use serde::Deserialize;
 
-use crate::lab::parse::translate_ron_errors::same_name;
+use crate::lab::parse::translate_ron_errors::letters;
 
 /// A group of related terms.
 #[derive(Debug, Deserialize)]
@@ -66,7 +67,16 @@ pub(crate) fn terms() -> impl Iterator<Item = &'static Term> {
 
 /// Finds a term by its name or an alias, ignoring case, punctuation and a plural `s`.
 pub(crate) fn find(query: &str) -> Option<&'static Term> {
-    let named = |query: &str| terms().find(|term| term.names().any(|name| same_name(name, query)));
+    static BY_NAME: LazyLock<BTreeMap<String, &'static Term>> = LazyLock::new(|| {
+        let mut by_name = BTreeMap::new();
+        for term in terms() {
+            for name in term.names() {
+                by_name.entry(letters(name).collect()).or_insert(term);
+            }
+        }
+        by_name
+    });
+    let named = |query: &str| BY_NAME.get(&letters(query).collect::<String>()).copied();
     named(query).or_else(|| named(query.trim().strip_suffix('s')?))
 }
 

@@ -13,6 +13,10 @@ pub fn find<'a>(typed: &str, names: impl IntoIterator<Item = &'a str>) -> Option
 /// # Errors
 /// Fails if no protocol matches. The message lists the protocols and suggests the closest name.
 pub fn protocol(typed: &str) -> Result<&'static Entry, String> {
+    // The home screen asks for hundreds of exact names in a frame.
+    if let Some(entry) = PROTOCOLS.iter().find(|entry| entry.name == typed) {
+        return Ok(entry);
+    }
     let is_meant =
         |entry: &&Entry| find(typed, entry.also.iter().copied().chain([entry.name])).is_some();
     PROTOCOLS.iter().copied().find(is_meant).ok_or_else(|| {

@@ -181,10 +181,12 @@ fn quoted_type_name(of_type: &str) -> String {
 /// Returns whether two names are equal, ignoring case and separators: `crash-recovery` matches
 /// `CrashRecovery`.
 pub fn same_name(one: &str, other: &str) -> bool {
-    fn letters(name: &str) -> impl Iterator<Item = char> {
-        name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
-    }
     letters(one).eq(letters(other))
+}
+
+/// Lists the characters of a name that `same_name` compares.
+pub(crate) fn letters(name: &str) -> impl Iterator<Item = char> {
+    name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
 }
 
 /// Joins names for an error message, as in `` `a`, `b` or `c` ``.

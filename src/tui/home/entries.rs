@@ -164,20 +164,21 @@ pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
 fn listed_entry(listed: &HomeEntry) -> Entry<'_> {
     let (HomeEntry { name, line, .. }, target) = (listed, Target::Choice(Choice::Listed(listed)));
     let file = |heading| Entry { heading, ..entry(Page::Files, target, file_stem(name), line) };
-    match (listed.room, name_lookup::protocol(listed.protocol)) {
-        (EntryKind::Replay, _) => file("Saved runs"),
-        (EntryKind::Lesson, _) if name == builtin_content::REVIEW_ENTRY => {
+    match listed.room {
+        EntryKind::Replay => file("Saved runs"),
+        EntryKind::Lesson if name == builtin_content::REVIEW_ENTRY => {
             let about = "One new question on each lesson that is due, mistakes first.";
             entry(Page::Course, target, &format!("   Review: {line}"), about)
         }
-        (EntryKind::Lesson, _) => lesson(listed, target).unwrap_or_else(|| file("Your lessons")),
-        (EntryKind::Scenario, Err(_)) => file("Your scenarios"),
-        (EntryKind::Scenario, Ok(protocol))
-            if builtin::clusters().any(|it| it.name == protocol.name) =>
-        {
-            Entry { heading: protocol.display_name(), ..entry(Page::Scenarios, target, name, line) }
-        }
-        (EntryKind::Scenario, Ok(_)) => entry(Page::ServiceGraphs, target, name, line),
+        EntryKind::Lesson => lesson(listed, target).unwrap_or_else(|| file("Your lessons")),
+        EntryKind::Scenario => match name_lookup::protocol(listed.protocol) {
+            Err(_) => file("Your scenarios"),
+            Ok(protocol) if builtin::clusters().any(|known| known.name == protocol.name) => Entry {
+                heading: protocol.display_name(),
+                ..entry(Page::Scenarios, target, name, line)
+            },
+            Ok(_) => entry(Page::ServiceGraphs, target, name, line),
+        },
     }
 }
 

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 
 use super::attempt::{Attempt, Phase};
 use super::{attempt_page, lesson_ending};
+use crate::lab::scenario::builtin;
 use crate::lab::{RunCommand, Session};
 use crate::lessons;
 use crate::lessons::format::LessonStep;
@@ -70,6 +71,13 @@ pub(crate) const fn command_for(input: &Input) -> Option<Command> {
         Input::FreePlay => Command::OpenLab,
         Input::Digit(_) | Input::Probe(_) | Input::Goto(_) => return None,
     })
+}
+
+/// Returns the title and length of a built-in lesson, without the cost of parsing it.
+fn announcement(name: &str) -> Option<String> {
+    let (_, text) = lessons::LESSONS.iter().find(|(known, _)| *known == name)?;
+    let (_, minutes) = lessons::heading(text)?;
+    Some(format!("{} ({minutes} min)", builtin::field(text, "title")?))
 }
 
 impl LessonController {
@@ -138,10 +146,7 @@ impl LessonController {
         if self.next.is_none() {
             let named = self.tutor.next_lesson().or_else(|| lessons::after_exercise(&self.name));
             let name = named.or_else(|| lessons::after(&self.name)).unwrap_or_default().to_owned();
-            let lesson = lessons::find(&name).and_then(Result::ok);
-            let announcement = lesson.map_or_else(String::new, |lesson| {
-                format!("{} ({} min)", lesson.title, lesson.minutes)
-            });
+            let announcement = announcement(&name).unwrap_or_default();
             self.next = Some((name, announcement));
         }
         let next = self.next.as_ref().map_or("", |(_, announcement)| announcement);

@@ -258,6 +258,10 @@ impl Lab {
 
     /// Shows the run in the incident view.
     pub(super) fn show_as_incident(&mut self, incident: &'static Incident) {
+        // A new lab has recognised most incidents already, and a player tries out each what-if.
+        if self.incident.shown().is_some_and(|player| std::ptr::eq(player.incident, incident)) {
+            return;
+        }
         self.incident = IncidentMode::Shown(Box::new(IncidentPlayer::new(incident, &self.session)));
     }
 
