@@ -11,6 +11,19 @@ fn is_stopped(record: &Record) -> bool {
     matches!(record.what, EventKind::Call(CallEvent::Failed { why: CallFailure::BreakerOpen, .. }))
 }
 
+/// Counts the stopped calls of each second in one pass, because only the trace has them.
+fn stopped_rates(session: &Session, start: Instant, seconds: u64) -> Vec<u64> {
+    let mut rates = vec![0; seconds as usize];
+    for record in session.newest_records().take_while(|record| record.at >= start) {
+        if is_stopped(record)
+            && let Some(rate) = rates.get_mut((record.at.since(start).0 / 1_000_000) as usize)
+        {
+            *rate += 1;
+        }
+    }
+    rates
+}
+
 impl Series {
     pub(super) const fn name(self) -> &'static str {
         match self {
@@ -47,8 +60,14 @@ impl Series {
         seconds: usize,
     ) -> Vec<u64> {
         let whole = end.since(start).0 / 1_000_000;
-        let from = |second| self.total(session, start + Span::secs(second));
-        (whole.saturating_sub(seconds as u64)..whole).map(|it| from(it) - from(it + 1)).collect()
+        let first = whole.saturating_sub(seconds as u64);
+        if self == Series::Stopped {
+            return stopped_rates(session, start + Span::secs(first), whole - first);
+        }
+        let edges = first..=whole;
+        let totals: Vec<u64> =
+            edges.map(|second| self.total(session, start + Span::secs(second))).collect();
+        totals.windows(2).map(|pair| pair[0] - pair[1]).collect()
     }
 }
 
