@@ -19,6 +19,7 @@ pub mod conditions;
 pub mod format;
 pub(crate) mod glossary;
 pub mod lint;
+pub(crate) mod meter;
 pub mod page_content;
 mod parse_lesson;
 pub mod progress;

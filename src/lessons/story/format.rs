@@ -431,6 +431,17 @@ impl Story {
         steps.flat_map(|(k, step)| step.beats.iter().enumerate().map(move |(j, it)| ((k, j), it)))
     }
 
+    /// Returns the index of the beat that starts the run of the beat with this index.
+    pub(super) fn start_of_run(&self, index: usize) -> usize {
+        let mut start = 0;
+        for (earlier, ((step, beat), _)) in self.beats().enumerate().take(index + 1) {
+            if beat == 0 && self.steps[step].setup.is_some() {
+                start = earlier;
+            }
+        }
+        start
+    }
+
     /// Returns a hash of where the decisions are, which tells whether a saved position still holds.
     pub fn outline_hash(&self) -> u64 {
         let keys: Vec<String> = self.beats().map(|it| it.1.key().unwrap_or_default()).collect();

@@ -11,8 +11,10 @@ use super::picture::Picture;
 use super::runs::{Run, Runs};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Session};
+use crate::lessons::meter::Meter;
 use crate::lessons::progress::{Answer, LessonProgress};
 use crate::lessons::tutor::Score;
+use crate::sim::Span;
 
 /// One beat as the learner has played it.
 #[derive(Clone, Debug)]
@@ -35,8 +37,12 @@ pub(crate) struct Turn {
 #[derive(Clone, Debug)]
 pub(crate) struct Player {
     pub story: Arc<Story>,
-    /// The beats so far. Never empty.
-    turns: Vec<Turn>,
+    /// The beats so far. Never empty. They are shared, so that a copy of the player is cheap.
+    turns: Vec<Arc<Turn>>,
+    /// The index of the first turn's beat. A resumed lesson plays earlier ones only if the learner goes back.
+    first: usize,
+    /// Once it has stopped, the player is incomplete and must be discarded.
+    pub meter: Meter,
     pub progress: LessonProgress,
     attempt: u32,
     /// The first answer to each decision of this attempt, which is the one that counts.
@@ -46,18 +52,38 @@ pub(crate) struct Player {
     is_retrying: bool,
 }
 
+/// Tells the meter how much time `runs` runs will simulate for some moves, after a new `setup` if any.
+fn announce(meter: &Meter, story: &Story, runs: usize, setup: Option<&Step>, moves: &[String]) {
+    let setup = setup.and_then(|step| step.setup.as_deref()).unwrap_or_default();
+    let each = story.length(setup).0 + story.length(moves).0;
+    meter.expect_time(Span(each * runs.max(1) as u64));
+}
+
 impl Turn {
-    fn new(story: &Story, place @ (index, beat): Place, previous: Option<&Turn>) -> Turn {
+    /// Plays the beat with this index, which must start a run.
+    fn start(story: &Story, index: usize, meter: &Meter) -> Arc<Turn> {
+        let place = story.beats().nth(index).map_or((0, 0), |(place, _)| place);
+        Arc::new(Turn::new(story, place, None, meter))
+    }
+
+    fn new(story: &Story, place: Place, previous: Option<&Turn>, meter: &Meter) -> Turn {
+        let (index, beat) = place;
         let step = &story.steps[index];
-        let (before, problem) = match previous.filter(|_| beat > 0 || step.setup.is_none()) {
-            None => Runs::new(story, step, &step.runs),
-            Some(previous) => (previous.after.clone(), None),
+        let moves = if let Beat::Say { play, .. } = &step.beats[beat] { &play[..] } else { &[] };
+        let (mut after, problem) = match previous {
+            Some(previous) if beat > 0 || step.setup.is_none() => {
+                announce(meter, story, previous.after.runs.len(), None, moves);
+                (previous.after.clone(), None)
+            }
+            _ => {
+                announce(meter, story, step.runs.len(), Some(step), moves);
+                Runs::new(story, step, &step.runs, meter)
+            }
         };
-        let mut after = before;
+        after.report_to(meter);
         if beat == 0 && previous.is_some() && step.setup.is_none() {
             after.begin_step();
         }
-        let moves = if let Beat::Say { play, .. } = &step.beats[beat] { &play[..] } else { &[] };
         let (frames, wrong) = after.play(story, step, moves, &path(place, &[Field("play")]));
         let setup_problem = problem.map(|it| it.under(&[Field("steps"), Item(index)]));
         let problem = setup_problem.clone().or(wrong);
@@ -93,17 +119,57 @@ impl Player {
     /// Starts a lesson after the last decision that `progress` has from the current attempt. After a
     /// failed attempt, it starts on the last page, which offers the retry.
     pub fn resume(story: Arc<Story>, progress: LessonProgress) -> Player {
+        Player::resume_with(story, progress, Meter::default())
+    }
+
+    pub fn resume_with(story: Arc<Story>, progress: LessonProgress, meter: Meter) -> Player {
         let (attempt, answers) = (progress.attempt(), progress.current_answers());
         let keys = story.beats().filter_map(|(place, beat)| Some((place, beat.key()?)));
         let last = keys.take_while(|(_, key)| answers.contains_key(key)).last().map(|it| it.0);
-        let turns = vec![Turn::new(&story, (0, 0), None)];
-        let mut player =
-            Player { story, turns, progress, attempt, answers, is_over: false, is_retrying: false };
-        while last.is_some_and(|last| player.turn().place <= last) && player.following().is_some() {
-            player.replay_answer();
-        }
+        let answered = story.beats().take_while(|(place, _)| Some(*place) <= last).count();
+        let target = answered.min(story.beats().count() - 1);
+        let first = story.start_of_run(target);
+        meter.count_beats(0, target + 1 - first);
+        let mut player = Player {
+            turns: vec![Turn::start(&story, first, &meter)],
+            first,
+            meter,
+            story,
+            progress,
+            attempt,
+            answers,
+            is_over: false,
+            is_retrying: false,
+        };
+        player.replay_to(target);
         player.return_to_failure();
         player
+    }
+
+    /// Goes to the beat with this index, as the earlier answers have left it. Plays only the beats that
+    /// share its run.
+    fn replay_to(&mut self, target: usize) {
+        let start = self.story.start_of_run(target);
+        if !(start..=target).contains(&self.index()) {
+            self.meter.count_beats(0, target + 1 - start);
+            self.begin_at(start);
+        }
+        while self.index() < target && !self.meter.has_stopped() {
+            self.meter.count_beats(self.index() + 1 - start, target + 1 - start);
+            self.replay_answer();
+        }
+    }
+
+    /// Forgets all turns, and begins with a beat that starts a run.
+    fn begin_at(&mut self, index: usize) {
+        self.turns = vec![Turn::start(&self.story, index, &self.meter)];
+        self.first = index;
+        self.is_over = false;
+    }
+
+    /// Returns the index of the current beat among all.
+    fn index(&self) -> usize {
+        self.first + self.turns.len() - 1
     }
 
     fn return_to_failure(&mut self) {
@@ -116,33 +182,40 @@ impl Player {
         // The lesson may have had other questions then.
         let is_answered = |it: &Beat| it.key().is_some_and(|key| failed.answers.contains_key(&key));
         if !failed.passes() && failed.missed().iter().all(|it| is_answered(it.0)) {
-            while !failed.is_over {
-                failed.replay_answer();
-            }
+            failed.replay_to(self.story.beats().count() - 1);
+            failed.replay_answer();
             *self = failed;
         }
     }
 
-    /// Answers as before, without recording anything, and goes on.
-    fn replay_answer(&mut self) {
-        let (progress, answers) = (self.progress.clone(), self.answers.clone());
+    /// Answers as before, without recording anything.
+    fn answer_again(&mut self) {
+        let progress = self.progress.clone();
+        let answers = self.answers.clone();
         let given = self.beat().key().and_then(|key| answers.get(&key)?.choice);
         if let Some(index) = given {
             self.choose(index);
         }
         self.skip();
+        self.progress = progress;
+        self.answers = answers;
+    }
+
+    /// Like `answer_again`, and then goes on.
+    fn replay_answer(&mut self) {
+        self.answer_again();
+        let reached = self.progress.reached;
         self.advance();
-        (self.progress, self.answers) = (progress, answers);
+        self.progress.reached = reached;
     }
 
     /// Goes on with an edited lesson, as near to the same beat as it allows.
     pub fn revise(&mut self, story: Arc<Story>) {
         let place = self.turn().place;
-        (self.turns, self.story, self.is_over) =
-            (vec![Turn::new(&story, (0, 0), None)], story, false);
-        while self.following().is_some_and(|next| next <= place) {
-            self.replay_answer();
-        }
+        let target = story.beats().take_while(|(next, _)| *next <= place).count() - 1;
+        self.story = story;
+        self.begin_at(self.story.start_of_run(target));
+        self.replay_to(target);
     }
 
     pub fn turn(&self) -> &Turn {
@@ -151,13 +224,20 @@ impl Player {
 
     /// Plays on to a beat with the right answers, and returns it with its own answer played.
     pub fn solved_turn(&mut self, index: usize) -> &Turn {
+        if index < self.first || self.story.start_of_run(index) > self.index() + 1 {
+            self.begin_at(self.story.start_of_run(index));
+        }
+        let start = self.index();
         loop {
+            if index > start + 1 {
+                self.meter.count_beats(self.index() - start, index + 1 - start);
+            }
             if let Beat::Ask { options, .. } = self.beat() {
                 self.choose(options.iter().position(Choice::is_right).unwrap_or(0));
             }
             self.skip();
-            if index < self.turns.len() || self.is_over {
-                return &self.turns[index.min(self.turns.len() - 1)];
+            if index <= self.index() || self.is_over || self.meter.has_stopped() {
+                return &self.turns[index.min(self.index()) - self.first];
             }
             self.next();
         }
@@ -173,11 +253,11 @@ impl Player {
 
     /// Returns the number of this beat, from 1, and of all.
     pub fn position(&self) -> (usize, usize) {
-        (self.turns.len(), self.story.beats().count())
+        (self.index() + 1, self.story.beats().count())
     }
 
     pub fn following(&self) -> Option<Place> {
-        self.story.beats().nth(self.turns.len()).map(|it| it.0)
+        self.story.beats().nth(self.index() + 1).map(|it| it.0)
     }
 
     /// Returns the first of the runs.
@@ -223,10 +303,11 @@ impl Player {
     /// Plays a choice out. Returns whether it is right.
     fn play(&mut self, index: usize) -> bool {
         let (story, last) = (self.story.clone(), self.turns.len() - 1);
-        let turn = &mut self.turns[last];
+        let turn = Arc::make_mut(&mut self.turns[last]);
         let step = &story.steps[turn.place.0];
         let (beat, mut problem) = (&step.beats[turn.place.1], None);
         turn.after.clone_from(&turn.before);
+        turn.after.report_to(&self.meter);
         let (moves, inside) = match beat {
             Beat::Try { actions, .. } => {
                 let it = &actions[index];
@@ -236,11 +317,17 @@ impl Player {
                         scenario: it.scenario.clone(),
                         ..Variant::default()
                     };
-                    (turn.after, problem) = Runs::new(&story, step, &[run]);
+                    announce(&self.meter, &story, 1, Some(step), &it.play);
+                    (turn.after, problem) = Runs::new(&story, step, &[run], &self.meter);
+                } else {
+                    announce(&self.meter, &story, turn.after.runs.len(), None, &it.play);
                 }
                 (&it.play, [&beat.choice_path(index)[..], &[Field("play")]].concat())
             }
-            Beat::Ask { play, .. } | Beat::Say { play, .. } => (play, vec![Field("play")]),
+            Beat::Ask { play, .. } | Beat::Say { play, .. } => {
+                announce(&self.meter, &story, turn.after.runs.len(), None, play);
+                (play, vec![Field("play")])
+            }
         };
         (turn.frames, turn.problem) =
             turn.after.play(&story, step, moves, &path(turn.place, &inside));
@@ -273,9 +360,18 @@ impl Player {
         }
         self.record(Answer::default());
         let count = self.beat().choices().len();
-        match (0..count).find(|index| self.clone().play(*index)) {
-            Some(index) => _ = self.play(index),
-            None => (0..count).for_each(|index| _ = self.play(index)),
+        for index in 0..count {
+            if matches!(self.beat(), Beat::Ask { options, .. } if !options[index].is_right()) {
+                continue;
+            }
+            let mut trial = self.clone();
+            if trial.play(index) {
+                *self = trial;
+                return;
+            }
+        }
+        for index in 0..count {
+            self.play(index);
         }
     }
 
@@ -300,7 +396,7 @@ impl Player {
             it.beat().is_scored()
                 && it.beat().key().is_some_and(|key| !it.answers.contains_key(&key))
         };
-        while !self.is_over && !is_open(self) {
+        while !self.is_over && !is_open(self) && !self.meter.has_stopped() {
             self.replay_answer();
         }
     }
@@ -324,7 +420,7 @@ impl Player {
 
     /// Goes back to the first beat. The first answers still count.
     pub fn rewind(&mut self) {
-        (self.turns, self.is_over) = (vec![Turn::new(&self.story, (0, 0), None)], false);
+        self.begin_at(0);
     }
 
     /// Begins another attempt from the first beat.
@@ -367,10 +463,13 @@ impl Player {
             return;
         }
         match self.following() {
-            Some(place) => self.turns.push(Turn::new(&self.story, place, Some(self.turn()))),
+            Some(place) => {
+                let turn = Turn::new(&self.story, place, Some(self.turn()), &self.meter);
+                self.turns.push(Arc::new(turn));
+            }
             None => self.is_over = true,
         }
-        self.progress.reached = self.progress.reached.max(self.turns.len() - 1);
+        self.progress.reached = self.progress.reached.max(self.index());
     }
 
     /// Returns whether the learner may go on.
@@ -380,7 +479,17 @@ impl Player {
 
     /// Returns whether there was a beat to go back to.
     pub fn back(&mut self) -> bool {
-        std::mem::take(&mut self.is_over) || self.turns.len() > 1 && self.turns.pop().is_some()
+        if self.is_over {
+            self.is_over = false;
+        } else if self.turns.len() > 1 {
+            self.turns.pop();
+        } else if self.first > 0 {
+            self.replay_to(self.first - 1);
+            self.answer_again();
+        } else {
+            return false;
+        }
+        true
     }
 
     pub fn score(&self) -> Score {

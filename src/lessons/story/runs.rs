@@ -18,6 +18,7 @@ use crate::lab::scenario::validate::{Checked, check_fault_spec, require};
 use crate::lab::scenario::{PlannedFault, overrides};
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{FaultStatus, Problem, RunCommand, Scenario, Session};
+use crate::lessons::meter::Meter;
 use crate::sim::kernel::director::Director;
 use crate::sim::script::Sentence;
 use crate::sim::{Instant, Span};
@@ -36,6 +37,7 @@ pub(super) struct Run {
     running: Option<(Instant, Span)>,
     /// The stored run of an incident, and the time in it. While only that is shown, the session waits.
     stored: Option<(IncidentRun, Instant)>,
+    meter: Meter,
 }
 
 #[derive(Clone, Debug)]
@@ -54,22 +56,25 @@ pub(super) fn scenario(story: &Story, step: &Step, run: &Variant) -> Result<Scen
 }
 
 impl Story {
-    /// Lists the scenario and seed of every run that a learner can start, with how long it can get.
-    pub(crate) fn runs(&self) -> Vec<(Scenario, u64, Span)> {
+    /// Returns the longest time for which these moves let the clock run.
+    pub(super) fn length(&self, lines: &[String]) -> Span {
         let length = |line: &String| match Move::read(line, self) {
             Ok((_, Move::Run(span) | Move::Say(Sentence::Wait(span)))) => span.0,
             _ => 0,
         };
+        Span(lines.iter().map(length).sum())
+    }
+
+    /// Lists the scenario and seed of every run that a learner can start, with how long it can get.
+    pub(crate) fn runs(&self) -> Vec<(Scenario, u64, Span)> {
         let mut all = Vec::new();
         for steps in self.steps.chunk_by(|_, next| next.setup.is_none()) {
-            let (mut until, mut variants) =
-                (steps[0].setup.iter().flatten().map(length).sum(), steps[0].runs.clone());
+            let mut until = self.length(steps[0].setup.as_deref().unwrap_or_default()).0;
+            let mut variants = steps[0].runs.clone();
             variants.extend(variants.is_empty().then(Variant::default));
             for beat in steps.iter().flat_map(|step| &step.beats) {
                 until += match beat {
-                    Beat::Say { play, .. } | Beat::Ask { play, .. } => {
-                        play.iter().map(length).sum()
-                    }
+                    Beat::Say { play, .. } | Beat::Ask { play, .. } => self.length(play).0,
                     Beat::Try { actions, .. } => {
                         let changed = actions
                             .iter()
@@ -79,11 +84,7 @@ impl Story {
                             scenario: it.scenario.clone(),
                             ..Variant::default()
                         }));
-                        actions
-                            .iter()
-                            .map(|it| it.play.iter().map(length).sum::<u64>())
-                            .max()
-                            .unwrap_or(0)
+                        actions.iter().map(|action| self.length(&action.play).0).max().unwrap_or(0)
                     }
                 };
             }
@@ -193,6 +194,7 @@ impl Run {
     fn advance(&mut self) -> bool {
         let now = self.clock();
         if let Some((end, slice)) = self.running.filter(|(end, _)| now < *end) {
+            self.meter.count_time(slice);
             if let Some((_, clock)) = &mut self.stored {
                 *clock = end.min(now + slice);
                 return true;
@@ -214,7 +216,7 @@ impl Run {
             if is_there && self.running.take().is_some() && self.session.is_directed() {
                 self.say(&Sentence::Stop);
             }
-            if is_there || !self.advance() {
+            if is_there || self.meter.must_stop() || !self.advance() {
                 return is_there;
             }
         }
@@ -280,7 +282,12 @@ impl Run {
 
 impl Runs {
     /// Starts the runs of a step, with the clock stopped, and plays its setup unseen.
-    pub fn new(story: &Story, step: &Step, runs: &[Variant]) -> (Runs, Option<Problem>) {
+    pub fn new(
+        story: &Story,
+        step: &Step,
+        runs: &[Variant],
+        meter: &Meter,
+    ) -> (Runs, Option<Problem>) {
         let start = |run: &Variant| {
             let scenario = scenario(story, step, run).expect("reading the lesson has tried this");
             let seed = step.seed.unwrap_or(story.seed);
@@ -293,6 +300,7 @@ impl Runs {
                 session,
                 running: None,
                 stored,
+                meter: meter.clone(),
             };
             // A service graph's clients must run from the start, for an incident to keep its times.
             if run.session.scenario().services().is_none() {
@@ -311,6 +319,13 @@ impl Runs {
             all.begin_step();
         }
         (all, failed.or(idle.filter(|_| is_own)).map(|it| it.under(&[Field("setup")])))
+    }
+
+    /// Lets the runs report to another meter from now on.
+    pub fn report_to(&mut self, meter: &Meter) {
+        for run in &mut self.runs {
+            run.meter = meter.clone();
+        }
     }
 
     /// Forgets the messages and counts of the step before.

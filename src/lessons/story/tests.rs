@@ -487,3 +487,25 @@ fn the_shop_recovers_with_two_attempts_and_not_with_three() {
         assert!(two < 10 && three > 150, "seed {seed}: {two} and {three}");
     }
 }
+
+#[test]
+fn a_resumed_lesson_goes_back_through_the_pictures_that_it_has_skipped() {
+    let mut played = template(LessonProgress::default());
+    while played.turn().place.0 == 0 {
+        played.skip();
+        played.next();
+    }
+    let mut resumed = template(played.progress.clone());
+    loop {
+        assert_eq!(resumed.position(), played.position());
+        assert_eq!(resumed.turn().chosen, played.turn().chosen);
+        assert_eq!(resumed.session().digest(), played.session().digest());
+        assert_eq!(resumed.turn().picture().describe(), played.turn().picture().describe());
+        let has_earlier = played.back();
+        assert_eq!(resumed.back(), has_earlier);
+        if !has_earlier {
+            break;
+        }
+    }
+    assert_eq!(resumed.progress, played.progress);
+}

@@ -22,6 +22,7 @@ pub(super) use self::serialised::is_serialised;
 use super::{Phase, Talk, TalkPosition};
 use crate::lab::Session;
 use crate::lessons::LessonProgress;
+use crate::lessons::meter::Meter;
 use crate::lessons::story::format::{Member, View};
 use crate::lessons::story::markup::Phrase;
 use crate::lessons::story::picture::Picture;
@@ -109,6 +110,21 @@ impl Deck {
     pub fn story(&self) -> Option<&Story> {
         let Source::Story(player) = &self.source else { return None };
         Some(&player.story)
+    }
+
+    /// Computes the runs up to a stop. Returns `false`, and keeps none of them, if the meter stops that.
+    pub fn reach(&mut self, stop: TalkPosition, meter: &Meter) -> bool {
+        let Source::Story(player) = &mut self.source else { return true };
+        let mut ahead = player.clone();
+        ahead.meter = meter.clone();
+        ahead.solved_turn(self.slides[stop.beat].index);
+        if meter.has_stopped() {
+            return false;
+        }
+        // Nothing else that the deck plays could be taken back.
+        ahead.meter = Meter::default();
+        *player = ahead;
+        true
     }
 
     /// Plays the deck up to a stop, unless it has already got there.
