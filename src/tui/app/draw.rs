@@ -27,6 +27,7 @@ use crate::tui::views::pane_layout::HEIGHT_MIN;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::views::view_inputs::{Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::cells;
 use crate::tui::widgets::drawing::{clear_area, put};
 use crate::tui::widgets::key_row::{KeyHint, KeySpot};
 use crate::tui::widgets::paragraphs::{Prose, split_bottom, split_top, wrapped};
@@ -59,7 +60,7 @@ pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buf
         buf.set_style(area, Style::reset().bg(Color::Black));
         return drawn;
     }
-    buf.set_style(area, state.theme.ink(StyleRole::Text));
+    cells::paint(buf, area, state.theme.ink(StyleRole::Text));
     let context = state.context();
     let screen = notice.screen_area(area);
     let rest = draw_homework(&context, screen, buf);
@@ -195,7 +196,9 @@ fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) 
     }
     match &state.over {
         None | Some(Overlay::Board(_) | Overlay::Why) => {}
-        Some(Overlay::Help(scroll)) => help::draw(&state.context(), *scroll, area, buf),
+        Some(Overlay::Help(scroll)) => {
+            help::draw(&state.context(), state.app().help.as_ref(), *scroll, area, buf);
+        }
         Some(Overlay::Palette(palette)) => {
             *drawn = Drawn::default();
             palette::draw(&state.context(), palette, area, buf, drawn);

@@ -47,6 +47,7 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
             // before handling this key, so that this key answers the prompt.
             ends(state);
             keys::handle(state, key);
+            controllers::help_text::keep_layout(state);
             true
         }
         Event::Resize(width, height) => {
@@ -192,6 +193,11 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
 /// Advances the application by `real_us` microseconds of wall-clock time. Work stops early when
 /// `out_of_time` returns `true`, so that the next frame is not late.
 pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
+    advance(state, real_us, out_of_time);
+    controllers::help_text::keep_layout(state);
+}
+
+fn advance(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     state.age_toast();
     home::play(state, real_us, out_of_time);
     if matches!(state.base_overlay(), Some(Overlay::Board(board)) if !matches!(board, Board::Switches(_)))

@@ -10,14 +10,16 @@ use super::controllers::drive_lesson;
 use super::state::{OpenScreen, Overlay, State};
 use super::unsaved::Pending;
 use crate::lessons::Input;
+use crate::lessons::meter::Meter;
 use crate::tui::home::showcase::Showcase;
 use crate::tui::lab::Lab;
 use crate::tui::lab::comparison_menu::Group;
 use crate::tui::lab::setting_form::SettingForm;
 use crate::tui::lesson::GlossaryOverlay;
+use crate::tui::overlays::help;
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::screen_context::screen::{Request, Screen};
-use crate::tui::screen_context::{Context, Practice};
+use crate::tui::screen_context::{Context, Place, Practice};
 
 type KeepTheme = fn(&str) -> Result<(), String>;
 
@@ -39,6 +41,11 @@ pub(crate) struct App {
     pub(super) comparison_groups: Vec<Group>,
     /// The settings that the open search can change, or why there are none.
     pub(super) settings: Option<Result<SettingForm, &'static str>>,
+    /// Through this, the terminal follows and stops the work of a key.
+    pub meter: Option<Meter>,
+    pub(super) help: Option<help::Layout>,
+    /// The home screen's entries for the open search, which draws them in every frame.
+    pub(super) places: Option<Vec<Place>>,
 }
 
 #[derive(Debug)]
@@ -55,6 +62,10 @@ impl App {
     /// Says what would be lost if every screen were closed, if anything.
     pub fn unsaved_work(&self) -> Option<&'static str> {
         self.screens.iter().rev().find_map(|layer| layer.screen.unsaved_work())
+    }
+
+    pub(super) fn meter(&self) -> Meter {
+        self.meter.clone().unwrap_or_default()
     }
 
     /// Returns the top screen if it is an `S`.
@@ -78,6 +89,9 @@ impl State {
             variant_index: 0,
             comparison_groups: Vec::new(),
             settings: None,
+            meter: None,
+            help: None,
+            places: None,
             practice: Practice { cases: 0, briefs: Vec::new() },
         };
         self.keymap.attachment.get().unwrap_or(&EMPTY)
@@ -195,6 +209,8 @@ impl State {
     }
 
     pub(super) fn close_overlay(&mut self) {
+        self.app_mut().places = None;
+        self.app_mut().help = None;
         self.over = if self.is_covering() { self.app_mut().overlays.pop() } else { None };
     }
 

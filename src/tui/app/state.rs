@@ -189,6 +189,14 @@ impl State {
         !self.options.no_mouse && !self.shows_token()
     }
 
+    /// Returns whether a key that the user has pressed without seeing this screen could pass over some
+    /// of it, such as a beat or a slide.
+    #[cfg(feature = "terminal")]
+    pub(crate) fn keys_can_skip(&self) -> bool {
+        let is_free = matches!(self.front(), Front::Home | Front::Lab(_) | Front::Manual(_));
+        !is_free && !self.has_text_input()
+    }
+
     /// Opens a run, or the home screen.
     pub fn open(&mut self, start: Start) {
         match start {
@@ -279,6 +287,7 @@ impl State {
         self.theme = self.theme.clone().with_names(names);
         self.drawn = Drawn::default();
         self.app_mut().settings = None;
+        self.app_mut().places = None;
     }
 
     /// Shows a toast and logs its text.
@@ -389,6 +398,7 @@ impl State {
             presenter: self.show.as_deref(),
             home_entries: self.home.listed.as_deref().unwrap_or_default(),
             settings: self.app().settings.as_ref(),
+            places: self.app().places.as_deref(),
             toast: self.toast.as_ref().map(|toast| toast.text.as_str()),
             options: &self.options,
             keymap: &self.keymap,

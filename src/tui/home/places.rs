@@ -2,16 +2,8 @@
 
 use super::Choice;
 use super::entries::{Entry, Page, Target, entries};
-use crate::tui::screen_context::Context;
 use crate::tui::screen_context::startup_options::EntryKind;
-
-pub(crate) struct Place {
-    /// The index of its entry.
-    pub index: usize,
-    pub kind: &'static str,
-    pub name: String,
-    pub about: String,
-}
+use crate::tui::screen_context::{Context, Place};
 
 pub(crate) fn all(context: &Context<'_>) -> Vec<Place> {
     let place = |(index, entry): (usize, Entry<'_>)| {

@@ -15,7 +15,7 @@ use crate::tui::widgets::scroll::Viewport;
 use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::{Spans, draw_rows};
 use crate::tui::widgets::styled_row::{Row, padded};
-use crate::tui::widgets::theme::StyleRole;
+use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Maximum width of the help box, in columns.
 const WIDTH_MAX: u16 = 100;
@@ -54,17 +54,16 @@ fn rebinding_help(context: &Context<'_>) -> Option<String> {
 /// Returns the help text as lines of at most `width` columns, each with its main style.
 pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
     let line = |row: Spans| (row.last().map_or(StyleRole::Text, |it| it.0), spans::plain(&row));
-    rows(context, width).into_iter().map(line).collect()
+    rows(context, &screen_keys::of(context), width).into_iter().map(line).collect()
 }
 
-fn rows(context: &Context<'_>, width: usize) -> Vec<Spans> {
-    let (sections, page) =
-        (screen_keys::of(context), usize::from(context.size.1.saturating_sub(2)));
-    let described = with_headings(&sections, page, |items| descriptions(items, width));
+fn rows(context: &Context<'_>, sections: &[HelpSection], width: usize) -> Vec<Spans> {
+    let page = usize::from(context.size.1.saturating_sub(2));
+    let described = with_headings(sections, page, |items| descriptions(items, width));
     let is_lab = matches!(context.front, Front::Lab(_));
     let mut rows = described.clone();
     if is_lab || described.len() > page {
-        rows = with_headings(&sections, page, |items| grid(items, width));
+        rows = with_headings(sections, page, |items| grid(items, width));
         rows.resize(page.max(rows.len() + 1), Spans::new());
         rows.extend(if is_lab { lab_reference(context, width) } else { described });
     }
@@ -145,29 +144,64 @@ fn lab_reference(context: &Context<'_>, width: usize) -> Vec<Spans> {
     rows
 }
 
-/// Returns the width of the text in the help box.
-fn text_width(context: &Context<'_>) -> usize {
-    context.size.0.min(WIDTH_MAX).saturating_sub(4).into()
+/// The help's text, wrapped for one size of the screen. That takes longer than a whole frame of the lab.
+#[derive(Debug)]
+pub(crate) struct Layout {
+    size: (u16, u16),
+    /// The run's status line. The keys that have something to act on change only with that.
+    news: Option<String>,
+    rows: Vec<Spans>,
+    has_idle_key: bool,
 }
 
-/// Returns the maximum scroll offset, in rows.
-pub(crate) fn max_scroll(context: &Context<'_>) -> usize {
-    let rows = rows(context, text_width(context));
-    rows.len().saturating_sub(usize::from(context.size.1.saturating_sub(2)))
+impl Layout {
+    pub fn of(context: &Context<'_>) -> Layout {
+        let sections = screen_keys::of(context);
+        let width = context.size.0.min(WIDTH_MAX).saturating_sub(4);
+        Layout {
+            size: context.size,
+            news: context.lab.map(|lab| lab.news.text.clone()),
+            rows: rows(context, &sections, width.into()),
+            has_idle_key: sections.iter().flat_map(|part| &part.items).any(|item| item.is_idle),
+        }
+    }
+
+    pub fn is_current(&self, context: &Context<'_>) -> bool {
+        self.size == context.size && self.news.as_ref() == context.lab.map(|lab| &lab.news.text)
+    }
+
+    /// Returns the maximum scroll offset, in rows.
+    pub fn max_scroll(&self) -> usize {
+        self.rows.len().saturating_sub(usize::from(self.size.1.saturating_sub(2)))
+    }
 }
 
-/// Draws the help overlay, scrolled down by `scroll` rows.
-pub(crate) fn draw(context: &Context<'_>, scroll: usize, area: Rect, buf: &mut Buffer) {
+/// Draws the help overlay, scrolled down by `scroll` rows. Uses the `kept` layout if that is current.
+pub(crate) fn draw(
+    context: &Context<'_>,
+    kept: Option<&Layout>,
+    scroll: usize,
+    area: Rect,
+    buf: &mut Buffer,
+) {
     let context = &Context { size: (area.width, area.height), ..*context };
-    let (theme, rows) = (context.theme, rows(context, text_width(context)));
+    match kept {
+        Some(layout) if layout.is_current(context) => {
+            draw_layout(context.theme, layout, scroll, area, buf);
+        }
+        _ => draw_layout(context.theme, &Layout::of(context), scroll, area, buf),
+    }
+}
+
+fn draw_layout(theme: &Theme, layout: &Layout, scroll: usize, area: Rect, buf: &mut Buffer) {
+    let rows = &layout.rows;
     let height = (rows.len() as u16).saturating_add(2);
     // A box that leaves a few rows of the screen above and beneath it looks broken.
     let height = if height + 8 > area.height { area.height } else { height };
     let inner =
         draw_centred_box(theme, area, WIDTH_MAX, height, " Help and keys (Esc closes) ", buf);
     let border = Rect { y: inner.bottom(), height: 1, ..inner }.inner(Margin::new(1, 0));
-    if scroll == 0 && screen_keys::of(context).iter().flat_map(|it| &it.items).any(|it| it.is_idle)
-    {
+    if scroll == 0 && layout.has_idle_key {
         Row::new(theme)
             .say(StyleRole::Muted, " A key in ( ) has nothing to act on now ")
             .draw(border, buf);

@@ -1,6 +1,8 @@
 //! The search palette: glossary terms, actions, fault variants, themes, lessons, scenarios and the
 //! open run's settings.
 
+use std::borrow::Cow;
+
 use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher};
 use ratatui::buffer::Buffer;
@@ -14,13 +16,13 @@ use crate::lessons::glossary::{Term, contains_words};
 use crate::lessons::{LESSONS, glossary};
 use crate::sim::collections::Sort;
 use crate::sim::script::Sentence;
-use crate::tui::home::places::{self, Place};
+use crate::tui::home::places;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::lab::setting_form::{self, Entry};
 use crate::tui::screen_context::startup_options::{EntryKind, HomeEntry};
-use crate::tui::screen_context::{Context, builtin_content};
+use crate::tui::screen_context::{Context, Place, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::{draw_centred_box, put};
@@ -162,8 +164,11 @@ impl Item {
 
     /// Returns the home screen's entry that the item opens. Such an item is listed as `Action::Home`.
     pub(crate) fn place(&self, context: &Context<'_>) -> Option<Place> {
-        let all = (self.action == Action::Home).then(|| places::all(context))?;
-        all.into_iter().find(|it| it.name == self.name && it.kind == self.key)
+        if self.action != Action::Home {
+            return None;
+        }
+        let all = known_places(context);
+        all.iter().find(|place| place.name == self.name && place.kind == self.key).cloned()
     }
 
     /// Lists the names that the item's command had in earlier releases.
@@ -190,6 +195,10 @@ impl Item {
     fn term(&self) -> Option<&'static Term> {
         if let Action::Term(index) = self.action { glossary::terms().nth(index) } else { None }
     }
+}
+
+fn known_places<'a>(context: &Context<'a>) -> Cow<'a, [Place]> {
+    context.places.map_or_else(|| places::all(context).into(), Cow::Borrowed)
 }
 
 /// Returns every item that the palette offers.
@@ -244,9 +253,10 @@ pub(crate) fn all_items(context: &Context<'_>) -> Vec<Item> {
         key: String::new(),
         reason: None,
     });
-    let places = places::all(context).into_iter().map(|place| Item {
+    let places = known_places(context);
+    let places = places.iter().map(|place| Item {
         action: Action::Home,
-        name: place.name,
+        name: place.name.clone(),
         key: place.kind.to_owned(),
         reason: None,
     });

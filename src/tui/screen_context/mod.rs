@@ -78,6 +78,16 @@ pub(crate) struct Practice {
     pub briefs: Vec<&'static str>,
 }
 
+/// An entry of the home screen, as the search shows it.
+#[derive(Clone, Debug)]
+pub(crate) struct Place {
+    /// The index of its entry.
+    pub index: usize,
+    pub kind: &'static str,
+    pub name: String,
+    pub about: String,
+}
+
 /// The parts of the application that a screen may read.
 #[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
@@ -87,6 +97,8 @@ pub(crate) struct Context<'a> {
     pub front: Front<'a>,
     /// The name of the screen behind the open run. Without a run, the home screen resumes that.
     pub stacked: Option<&'a str>,
+    /// The home screen's entries for the search, once that has listed them.
+    pub places: Option<&'a [Place]>,
     /// Whether the home screen shows one of its lists.
     pub is_in_home_list: bool,
     pub practice: &'a Practice,

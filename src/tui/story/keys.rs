@@ -14,6 +14,9 @@ const REPLAY: Command = Command::Action(Action::Run);
 
 impl LessonScreen {
     fn save(&self, context: &Context<'_>) -> Vec<Request> {
+        if self.player.meter.has_stopped() {
+            return Vec::new();
+        }
         let wrong = (context.options.keep)(&self.name, &self.lesson().progress).err();
         wrong.map(Request::Say).into_iter().chain([Request::Saved]).collect()
     }

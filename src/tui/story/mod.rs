@@ -25,7 +25,7 @@ use crate::tui::cast::motion::{self, FRAME_US, LEAD_US};
 use crate::tui::input::command::Command;
 use crate::tui::oncall::excerpt;
 use crate::tui::screen_context::Context;
-use crate::tui::screen_context::screen::{Request, Screen};
+use crate::tui::screen_context::screen::{Request, Screen, say};
 use crate::tui::views::view_inputs::Drawn;
 
 #[derive(Debug)]
@@ -68,6 +68,22 @@ impl LessonScreen {
         }
     }
 
+    /// Carries out `change`, and takes it back if the learner has stopped its runs.
+    fn unless_stopped(
+        &mut self,
+        change: impl FnOnce(&mut LessonScreen) -> Option<Vec<Request>>,
+    ) -> Option<Vec<Request>> {
+        let before = self.player.clone();
+        let requests = change(self);
+        if !before.meter.has_stopped() {
+            return requests;
+        }
+        self.player = before;
+        self.begin_motion(0);
+        self.played_us = None;
+        Some(say("Stopped. Nothing has changed."))
+    }
+
     /// Plays the frames of the beat, as if `played_us` had passed already.
     fn begin_motion(&mut self, played_us: u64) {
         let moves = self.player.turn().frames.len() > 1 && !self.player.is_over;
@@ -87,11 +103,11 @@ impl Screen for LessonScreen {
     }
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        self.perform(command, context)
+        self.unless_stopped(|screen| screen.perform(command, context))
     }
 
     fn click(&mut self, row: Option<usize>, context: &Context<'_>) -> Vec<Request> {
-        row.map(|index| self.choose(index, context)).unwrap_or_default()
+        self.unless_stopped(|screen| Some(screen.choose(row?, context))).unwrap_or_default()
     }
 
     fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {

@@ -39,7 +39,10 @@ pub fn open(state: &mut State, name: &str) {
     };
     let mut kept = state.progress(name);
     if let Some(story) = lesson.story() {
-        let player = Player::resume(story, kept);
+        let player = Player::resume_with(story, kept, state.app().meter());
+        if player.meter.has_stopped() {
+            return state.say("Stopped. Your place in the lesson is saved.");
+        }
         let setback = Setback::of_player(&player);
         let mut screen = LessonScreen::new(name.to_owned(), player);
         screen.file_error = wrong;

@@ -1,7 +1,7 @@
 //! The help text for the current application state.
 
-use crate::tui::app::state::State;
-use crate::tui::overlays::help;
+use crate::tui::app::state::{Overlay, State};
+use crate::tui::overlays::help::{self, Layout};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the help text as styled lines of at most `width` columns.
@@ -11,5 +11,21 @@ pub fn lines(state: &State, width: usize) -> Vec<(StyleRole, String)> {
 
 /// Returns the maximum scroll offset, in rows.
 pub fn scroll_max(state: &State) -> usize {
-    help::max_scroll(&state.context())
+    let context = state.context();
+    match &state.app().help {
+        Some(layout) if layout.is_current(&context) => layout.max_scroll(),
+        _ => Layout::of(&context).max_scroll(),
+    }
+}
+
+/// Keeps the layout of the open help for the next frames, and forgets it once the help has closed.
+pub(crate) fn keep_layout(state: &mut State) {
+    if !matches!(state.over, Some(Overlay::Help(_))) {
+        state.app_mut().help = None;
+        return;
+    }
+    let context = state.context();
+    if !state.app().help.as_ref().is_some_and(|layout| layout.is_current(&context)) {
+        state.app_mut().help = Some(Layout::of(&context));
+    }
 }

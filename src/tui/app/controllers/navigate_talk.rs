@@ -194,7 +194,13 @@ fn replay_step(state: &mut State) {
 
 /// Shows the run as it is at a position in the talk, without playing the events that lead there.
 pub fn stand(state: &mut State, stop: TalkPosition) {
+    let meter = state.app().meter();
     let Some(show) = &mut state.show else { return };
+    if show.deck.as_mut().is_some_and(|deck| !deck.reach(stop, &meter)) {
+        // A talk that has shown no slide yet has none to stay on.
+        state.show.take_if(|show| show.slide.is_none());
+        return state.say("Stopped.");
+    }
     let session = show.run_at(stop);
     let from = session.clock();
     show_run(state, stop, session, PlaybackBounds { from, until: None });
@@ -205,6 +211,9 @@ fn play(state: &mut State, stop: TalkPosition) {
     let Some(show) = &mut state.show else { return };
     if show.deck.is_some() {
         stand(state, stop);
+        if state.app().meter().has_stopped() {
+            return;
+        }
         let moving = state.show.iter_mut().filter(|_| !state.options.reduced_motion);
         return moving.for_each(|show| show.play_slide(motion::LEAD_US));
     }

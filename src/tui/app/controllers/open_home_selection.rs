@@ -31,6 +31,9 @@ pub fn list(state: &mut State) {
     let app = state.app_mut();
     app.practice = Practice { cases, briefs: passed.map(|it| it.name.as_str()).collect() };
     app.showcase.get_or_insert_with(Showcase::new);
+    if app.places.is_some() {
+        controllers::palette_keys::list_places(state);
+    }
     if state.home.is_in_list() {
         state.home.selected = home::selected(&state.home, &entries(&state.context()));
     }

@@ -5,6 +5,7 @@ use tui_input::Input;
 use super::what_if;
 use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
+use crate::tui::home::places;
 use crate::tui::input::Key;
 use crate::tui::lab::setting_form::Entry;
 use crate::tui::overlays::palette;
@@ -47,9 +48,14 @@ pub(crate) fn choose(state: &mut State, place: usize) {
 /// Opens the search with some text in it.
 pub(crate) fn open(state: &mut State, text: &str) {
     state.app_mut().settings = Some(what_if::form(state));
+    list_places(state);
     let input = Input::from(text);
     state.cover(Overlay::Palette(Palette { input, found: Vec::new(), selected: 0 }));
     update(state);
+}
+
+pub(super) fn list_places(state: &mut State) {
+    state.app_mut().places = Some(places::all(&state.context()));
 }
 
 /// Completes the name of the first setting from index `place` on.

@@ -12,6 +12,7 @@ mod manual;
 mod moments;
 mod routes;
 mod stage;
+mod stopping;
 mod stories;
 mod subjects;
 pub(super) mod tasks;

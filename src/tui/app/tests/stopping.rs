@@ -1,0 +1,110 @@
+//! Work that the user stops leaves no trace, and kept layouts show what fresh ones would.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::lessons::LESSONS;
+use crate::lessons::meter::Meter;
+use crate::tui::input::Code;
+use crate::tui::screen_context::builtin_content;
+use crate::tui::story::LessonScreen;
+use crate::tui::{Options, Start, State, app};
+
+fn open(start: Start, options: Options) -> (State, Meter) {
+    let mut state = State::new(Start::Home, options).expect("the standard keys");
+    let meter = state.app_mut().meter.get_or_insert_default().clone();
+    state.open(start);
+    (state, meter)
+}
+
+/// Draws the screen without its toast.
+fn screen(state: &mut State) -> Buffer {
+    state.toast = None;
+    let mut buf = Buffer::empty(Rect::new(0, 0, state.size.0, state.size.1));
+    app::draw::draw(state, buf.area, &mut buf);
+    buf
+}
+
+/// Presses a key whose work is stopped at its first chance. Returns whether it had any.
+fn press_and_stop(state: &mut State, meter: &Meter, key: Code) -> bool {
+    meter.ask_to_stop();
+    app::input(state, key);
+    let has_stopped = meter.has_stopped();
+    meter.reset();
+    has_stopped
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_stopped_key_changes_neither_a_lesson_nor_its_progress() {
+    static SAVES: AtomicUsize = AtomicUsize::new(0);
+    let keep = |_: &str, _: &_| {
+        SAVES.fetch_add(1, Ordering::Relaxed);
+        Ok(())
+    };
+    let options = Options { keep, reduced_motion: true, ..Options::default() };
+    let start = || Start::Lesson(LESSONS[0].0.to_owned());
+    let (mut stopped, meter) = open(start(), options);
+    let (mut undisturbed, _) =
+        open(start(), Options { reduced_motion: true, ..Options::default() });
+    let mut stops = 0;
+    while stopped.app().top_as::<LessonScreen>().is_some_and(|lesson| !lesson.player.is_over) {
+        for key in [Code::Char('2'), Code::Char('x'), Code::Enter] {
+            let before = screen(&mut stopped);
+            let saves = SAVES.load(Ordering::Relaxed);
+            if press_and_stop(&mut stopped, &meter, key) {
+                stops += 1;
+                assert_eq!(screen(&mut stopped), before);
+                assert_eq!(SAVES.load(Ordering::Relaxed), saves);
+                app::input(&mut stopped, key);
+            }
+            app::input(&mut undisturbed, key);
+            for state in [&mut stopped, &mut undisturbed] {
+                app::tick(state, 0, &mut || false);
+            }
+            assert_eq!(screen(&mut stopped), screen(&mut undisturbed));
+        }
+    }
+    assert!(stops >= 5, "{stops}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_stopped_key_leaves_a_talk_on_its_slide() {
+    let start = || builtin_content::open_talk("blocking").expect("it comes with the program");
+    let options = || Options { reduced_motion: true, ..Options::default() };
+    let (mut stopped, meter) = open(start(), options());
+    let (mut undisturbed, _) = open(start(), options());
+    let mut stops = 0;
+    for _ in 0..8 {
+        let before = screen(&mut stopped);
+        if press_and_stop(&mut stopped, &meter, Code::PageDown) {
+            stops += 1;
+            assert_eq!(screen(&mut stopped), before);
+            app::input(&mut stopped, Code::PageDown);
+        }
+        app::input(&mut undisturbed, Code::PageDown);
+        assert_eq!(screen(&mut stopped), screen(&mut undisturbed));
+    }
+    assert!(stops >= 2, "{stops}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_help_follows_a_run_that_changes_behind_it() {
+    let start = builtin_content::named("majority-crash").expect("it comes with the program");
+    let (mut state, _) = open(start, Options::default());
+    app::input(&mut state, Code::Char('?'));
+    let first = screen(&mut state);
+    for _ in 0..60 {
+        app::tick(&mut state, 500_000, &mut || false);
+        let kept = screen(&mut state);
+        let layout = state.app_mut().help.take();
+        assert!(layout.is_some());
+        assert_eq!(kept, screen(&mut state));
+        state.app_mut().help = layout;
+    }
+    assert_ne!(screen(&mut state), first);
+}
