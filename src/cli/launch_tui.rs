@@ -95,7 +95,7 @@ pub fn open_with(
     own: Vec<PathBuf>,
     look: DisplayOptions,
     instead: &str,
-    prepare: &dyn Fn(&mut tui::State),
+    prepare: &(dyn Fn(&mut tui::State) + Sync),
 ) -> Result<ExitCode> {
     run(Start::Home, options(own, look), instead, prepare)
 }
@@ -104,7 +104,7 @@ fn run(
     start: Start,
     options: Options,
     instead: &str,
-    prepare: &dyn Fn(&mut tui::State),
+    prepare: &(dyn Fn(&mut tui::State) + Sync),
 ) -> Result<ExitCode> {
     super::output::progress_line::stop();
     let prepare = |state: &mut tui::State| {

@@ -34,6 +34,8 @@ mod cli {
     #[cfg(unix)]
     mod terminal_keys;
     mod tolerance;
+    #[cfg(unix)]
+    mod waiting;
     mod writing_talks;
 }
 

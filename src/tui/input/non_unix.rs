@@ -33,6 +33,13 @@ impl Input {
     pub(crate) async fn next_timed(&mut self, events: &mut Vec<TimedEvent>) -> usize {
         self.events.recv_many(events, EVENTS_MAX).await
     }
+
+    /// Appends the events that have been read, without waiting for any.
+    pub(crate) fn take_ready(&mut self, events: &mut Vec<TimedEvent>) {
+        while let Ok(event) = self.events.try_recv() {
+            events.push(event);
+        }
+    }
 }
 
 /// Reads until the terminal fails or the `Input` is dropped.

@@ -53,6 +53,13 @@ impl Input {
         Ok(Input { events, resized, _open: open })
     }
 
+    /// Appends the events that have been read, without waiting for any.
+    pub(crate) fn take_ready(&mut self, events: &mut Vec<TimedEvent>) {
+        while let Ok(batch) = self.events.try_recv() {
+            events.extend(batch);
+        }
+    }
+
     /// Like [`Input::next`], with the time at which each event was read.
     pub(crate) async fn next_timed(&mut self, events: &mut Vec<TimedEvent>) -> usize {
         let mut batches = Vec::new();

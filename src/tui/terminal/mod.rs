@@ -3,39 +3,41 @@
 //! Each iteration processes all pending input, updates the state, and draws once if anything
 //! changed. Frame ticks run only while there is ongoing work, so an idle lab uses no CPU time.
 
+mod backlog;
+mod console;
 #[cfg(feature = "terminal")]
 pub mod signals;
+// Public only for the benchmark of keys.
+#[doc(hidden)]
+pub mod worker;
 
-use std::io::{IsTerminal, Stdout};
-use std::mem::ManuallyDrop;
+use std::io::IsTerminal;
 use std::process::ExitCode;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use std::{io, panic};
 
 use color_eyre::eyre::Result;
+use console::{Console, Screen, load_home_entries};
 use crossterm::event::EnableBracketedPaste;
 use crossterm::execute;
 use crossterm::terminal::{
     Clear, ClearType, EnterAlternateScreen, disable_raw_mode, enable_raw_mode,
 };
-use ratatui::Terminal;
-use ratatui::backend::CrosstermBackend;
 use signals::{Caught, Signals};
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::app;
 use super::app::draw;
-use super::app::state::{Overlay, State};
+use super::app::state::State;
 use super::input::action::Action;
-use super::input::paste_detection::{self, InputItem};
-use super::input::{Code, Event, Input, Mouse};
+use super::input::paste_detection::InputItem;
+use super::input::{Code, Event};
 use super::screen_context::startup_options::{Options, Start};
-use crate::tui::app::controllers;
+use crate::tui::app::controllers::{self, navigate_talk};
 use crate::tui::input::restore_terminal::{
     HANGUP_EXIT_CODE, IS_RAW_MODE, restore, set_mouse_capture,
 };
-use crate::tui::screen_context::OpenScreen;
 
 /// Frame duration while there is ongoing work: 30 frames per second.
 const FRAME_DURATION: Duration = Duration::from_millis(33);
@@ -50,10 +52,6 @@ const NOTES_POLL: Duration = Duration::from_millis(100);
 pub(crate) const WITHOUT_TERMINAL: &str = "`faultlab run SCENARIO.ron`";
 /// Exit code for invalid input or a missing terminal.
 const EXIT_BAD_INPUT: u8 = 2;
-
-/// The terminal to draw on. It is never dropped, because ratatui shows the cursor on drop and
-/// panics if the terminal has been closed.
-type Screen = ManuallyDrop<Terminal<CrosstermBackend<Stdout>>>;
 
 /// Runs the UI until the user quits. The caller must install `color_eyre` first, so that a panic is
 /// reported after the terminal has been restored.
@@ -70,15 +68,20 @@ pub(crate) fn run_prepared(
     start: Start,
     options: Options,
     instead: &str,
-    prepare: &dyn Fn(&mut State),
+    prepare: &(dyn Fn(&mut State) + Sync),
 ) -> Result<ExitCode> {
     if !io::stdin().is_terminal() || !io::stdout().is_terminal() {
         eprintln!("faultlab: the lab needs a terminal; without one, use {instead}");
         return Ok(ExitCode::from(EXIT_BAD_INPUT));
     }
     install_logger();
-    let mut state = State::new(start, options)?;
-    prepare(&mut state);
+    let mut state = State::new(Start::Home, options)?;
+    // Resuming a lesson can take seconds, so the first screen is opened once a wait can be shown.
+    let mut start = Some(start);
+    let mut open = |state: &mut State| {
+        state.open(start.take().unwrap_or(Start::Home));
+        prepare(state);
+    };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let previous = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
@@ -86,7 +89,7 @@ pub(crate) fn run_prepared(
         previous(info);
     }));
     let guard = TerminalGuard;
-    let ended = runtime.block_on(event_loop(&mut state));
+    let ended = runtime.block_on(event_loop(&mut state, &mut open));
     drop(guard);
     match ended {
         // If the terminal was closed, a write can fail before the hangup signal arrives. Exit as
@@ -153,18 +156,16 @@ fn install_logger() {
 }
 
 /// Runs the event loop until the user quits, and returns the exit code.
-async fn event_loop(state: &mut State) -> Result<u8> {
+async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8> {
     // Install signal handlers before setting up the terminal, so that it is always restored.
     let mut signals = Signals::listen()?;
     let mut mouse = state.captures_mouse();
     set_up_terminal(mouse)?;
-    let mut screen = Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?);
-    let mut input = Input::open(&state.keymap)?;
-    load_home_entries(state);
-    draw(&mut screen, state)?;
+    let mut console = Console::open(&state.keymap)?;
+    console.carry_out(state, open)?;
+    draw(&mut console.screen, state)?;
     let [mut frames, mut lesson_polls, mut notes_polls] =
         [FRAME_DURATION, LESSON_POLL, NOTES_POLL].map(skipping_interval);
-    let mut batch = Vec::new();
     let mut ticked: Option<Instant> = None;
     log::info!(target: "program", "ready");
     loop {
@@ -175,27 +176,26 @@ async fn event_loop(state: &mut State) -> Result<u8> {
                 Caught::End(signal) => return Ok(128 + signal),
                 Caught::Stop => state.suspend = true,
                 Caught::Continue => {
-                    reacquire_terminal(&mut screen, mouse)?;
+                    reacquire_terminal(&mut console.screen, mouse)?;
                     dirty = true;
                 }
             },
-            read = input.next_timed(&mut batch) => {
-                if read == 0 {
+            is_open = console.wait_for_input() => {
+                if !is_open {
                     return Ok(HANGUP_EXIT_CODE);
                 }
-                let events = paste_detection::detect_pastes(&mut input, &mut batch).await;
-                dirty |= apply_events(state, events);
+                console.split_input().await;
+                while let Some(item) = console.backlog.pop() {
+                    dirty |= console.carry_out(state, &mut |state| dirty |= apply(state, &item))?;
+                }
             }
             _ = frames.tick(), if state.is_busy() => {
-                let now = Instant::now();
-                let real = ticked.map_or(FRAME_DURATION, |before| now - before);
-                ticked = Some(now);
-                let work = if state.only_asks() { ANALYSIS_WORK_MAX } else { FRAME_BUDGET };
-                app::tick(state, real.as_micros() as u64, &mut || now.elapsed() >= work);
+                ticked = Some(tick(state, ticked, &mut console)?);
                 dirty = true;
             }
             _ = notes_polls.tick(), if state.show.is_some() => {
-                dirty |= controllers::navigate_talk::run_notes_command(state);
+                let mut work = |state: &mut State| dirty |= navigate_talk::run_notes_command(state);
+                dirty |= console.carry_out(state, &mut work)?;
             }
             _ = lesson_polls.tick(), if !state.options.own.is_empty() => {
                 dirty |= controllers::load_user_lessons::read(state);
@@ -212,15 +212,28 @@ async fn event_loop(state: &mut State) -> Result<u8> {
             ticked = None;
         }
         if std::mem::take(&mut state.suspend) {
-            if let Some(signal) = suspend(state, &mut screen, &mut signals).await? {
+            if let Some(signal) = suspend(state, &mut console.screen, &mut signals).await? {
                 return Ok(128 + signal);
             }
             dirty = true;
         }
         if dirty | load_home_entries(state) {
-            draw(&mut screen, state)?;
+            draw(&mut console.screen, state)?;
         }
     }
+}
+
+/// Advances the state by the time since the tick `before`, and returns the time of this one.
+fn tick(state: &mut State, before: Option<Instant>, console: &mut Console) -> io::Result<Instant> {
+    let now = Instant::now();
+    let real_us = before.map_or(FRAME_DURATION, |before| now - before).as_micros() as u64;
+    if state.only_asks() {
+        let out_of_time = || now.elapsed() >= ANALYSIS_WORK_MAX;
+        console.compute(state, &mut |state| app::tick(state, real_us, &mut &out_of_time))?;
+    } else {
+        app::tick(state, real_us, &mut || now.elapsed() >= FRAME_BUDGET);
+    }
+    Ok(now)
 }
 
 /// Creates an interval timer that skips missed ticks.
@@ -256,41 +269,12 @@ async fn suspend(
     Ok(None)
 }
 
-/// Loads the entries of the home screen and the palette, if either is shown and they are not loaded
-/// yet. Returns whether it did.
-fn load_home_entries(state: &mut State) -> bool {
-    let is_shown =
-        state.place == OpenScreen::Home || matches!(state.over, Some(Overlay::Palette(_)));
-    let wanted = is_shown && state.home.listed.is_none();
-    if wanted {
-        controllers::open_home_selection::list(state);
+/// Returns whether a redraw is needed.
+fn apply(state: &mut State, item: &InputItem) -> bool {
+    match item {
+        InputItem::Burst(text) => apply_burst(state, text),
+        InputItem::Event(event) => app::input(state, event.clone()),
     }
-    wanted
-}
-
-/// Applies a batch of input events, keeping only the last of consecutive resizes or drags. Returns
-/// whether a redraw is needed.
-fn apply_events(state: &mut State, batch: Vec<InputItem>) -> bool {
-    let mut dirty = false;
-    let mut batch = batch.into_iter().peekable();
-    while let Some(arrival) = batch.next() {
-        dirty |= match (arrival, batch.peek()) {
-            (InputItem::Burst(text), _) => apply_burst(state, &text),
-            (InputItem::Event(this), Some(InputItem::Event(next))) if supersedes(next, &this) => {
-                false
-            }
-            (InputItem::Event(event), _) => app::input(state, event),
-        };
-    }
-    dirty
-}
-
-const fn supersedes(next: &Event, this: &Event) -> bool {
-    matches!(
-        (this, next),
-        (Event::Resize(..), Event::Resize(..))
-            | (Event::Mouse(Mouse::Drag, _), Event::Mouse(Mouse::Drag, _))
-    )
 }
 
 /// Handles `text`, a burst of key presses that arrived too fast for a person to have typed them.
@@ -301,7 +285,7 @@ const fn supersedes(next: &Event, this: &Event) -> bool {
 fn apply_burst(state: &mut State, text: &str) -> bool {
     let (mut line, has_enter) = text.strip_suffix('\n').map_or((text, false), |line| (line, true));
     let is_one_line = !line.contains('\n') && !app::is_too_small(state);
-    if is_one_line && controllers::navigate_talk::paste(state, line) {
+    if is_one_line && navigate_talk::paste(state, line) {
         return !has_enter || app::input(state, Code::Enter);
     }
     if let Some(first) = line.chars().next().filter(|_| is_one_line && !state.has_text_input())

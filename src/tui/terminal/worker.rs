@@ -1,0 +1,100 @@
+//! Handles a key on another thread, so that the screen can show a wait and take Esc.
+//!
+//! Most keys finish before the first frame is due. Opening a lesson or answering it can simulate for
+//! seconds, and parsing a file cannot be split into steps at all.
+
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::lessons::meter::Meter;
+use crate::tui::app::state::State;
+use crate::tui::widgets::drawing::clear_area;
+use crate::tui::widgets::styled_row::Row;
+use crate::tui::widgets::theme::{StyleRole, Theme};
+
+/// The time until a wait is first shown, and between its frames.
+const FRAME: Duration = Duration::from_millis(33);
+/// As much as a main thread usually has.
+const STACK_BYTES: usize = 8 << 20;
+const BAR_WIDTH: usize = 12;
+
+pub type Work<'a> = dyn FnMut(&mut State) + Send + 'a;
+
+/// Work that has not finished within a frame.
+#[derive(Debug)]
+pub struct Wait {
+    meter: Meter,
+    theme: Theme,
+    began: Instant,
+    /// The highest share so far. A beat that plays several runs begins to count anew with each.
+    share: Option<f64>,
+    is_stopping: bool,
+}
+
+impl Wait {
+    pub(super) fn stop(&mut self) {
+        self.is_stopping = true;
+        self.meter.ask_to_stop();
+    }
+
+    /// Returns the line that replaces the last row of a screen, whose keys do not work meanwhile.
+    pub fn line(&self, screen: Rect) -> Buffer {
+        let area = screen.rows().next_back().unwrap_or_default();
+        let mut buf = Buffer::empty(area);
+        clear_area(&self.theme, area, &mut buf);
+        let doing = if self.is_stopping { " Stopping " } else { " Working " };
+        let mut row = Row::new(&self.theme).say(StyleRole::Accent, doing);
+        if let Some(share) = self.share {
+            let filled = (share * BAR_WIDTH as f64) as usize;
+            row.add(StyleRole::Accent, "█".repeat(filled));
+            row.add(StyleRole::Border, "·".repeat(BAR_WIDTH - filled));
+            row.add(StyleRole::Text, " ");
+        }
+        row.add(StyleRole::Text, format!("{:.1} s", self.began.elapsed().as_secs_f64()));
+        if !self.is_stopping {
+            row.add(StyleRole::Title, "   Esc");
+            row.add(StyleRole::Muted, " stops");
+        }
+        row.draw(area, &mut buf);
+        self.theme.finish(area, &mut buf);
+        buf
+    }
+}
+
+/// Does `work`, and calls `meanwhile` for each frame that passes. Returns whether the work was stopped,
+/// in which case it has left the state as it was.
+pub fn run(state: &mut State, work: &mut Work<'_>, meanwhile: &mut dyn FnMut(&mut Wait)) -> bool {
+    let mut wait = Wait {
+        meter: state.app_mut().meter.get_or_insert_default().clone(),
+        theme: state.theme.clone(),
+        began: Instant::now(),
+        share: None,
+        is_stopping: false,
+    };
+    wait.meter.reset();
+    let has_run = thread::scope(|scope| {
+        // The sender sends nothing. It is dropped when the work ends, even in a panic.
+        let (working, ended) = mpsc::channel::<()>();
+        let thread = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, || {
+            let _working = working;
+            work(state);
+        });
+        while ended.recv_timeout(FRAME) == Err(RecvTimeoutError::Timeout) {
+            if wait.meter.share() > wait.share {
+                wait.share = wait.meter.share();
+            }
+            meanwhile(&mut wait);
+        }
+        thread.is_ok()
+    });
+    if !has_run {
+        work(state);
+    }
+    let has_stopped = wait.meter.has_stopped();
+    wait.meter.reset();
+    has_stopped
+}
