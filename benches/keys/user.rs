@@ -1,0 +1,233 @@
+//! A user at a terminal, whose every wait for a frame is timed.
+
+use std::collections::BTreeMap;
+use std::hint::black_box;
+use std::io::{self, Sink};
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use faultlab::lessons::LessonProgress;
+use faultlab::tui::app::controllers::open_home_selection;
+use faultlab::tui::app::state::{OpenScreen, Overlay};
+use faultlab::tui::app::touch_buttons::{self, Button};
+use faultlab::tui::input::Code;
+use faultlab::tui::screen_context::builtin_content;
+use faultlab::tui::terminal::worker;
+use faultlab::tui::{Options, Start, State, app};
+use ratatui::backend::CrosstermBackend;
+use ratatui::layout::Rect;
+use ratatui::{Terminal, TerminalOptions, Viewport};
+
+const AREA: Rect = Rect::new(0, 0, 120, 36);
+/// The real time of one frame, and how long the terminal's event loop lets one compute.
+const FRAME_US: u64 = 33_000;
+const PLAYING_BUDGET: Duration = Duration::from_millis(8);
+const COMPUTING_BUDGET: Duration = Duration::from_millis(24);
+/// A run takes keys while it computes, and an incident's reruns go on for minutes.
+const BACKGROUND_FRAMES_MAX: usize = 12;
+
+/// Stands in for the progress file.
+static PROGRESS: Mutex<BTreeMap<String, LessonProgress>> = Mutex::new(BTreeMap::new());
+
+fn all_progress() -> BTreeMap<String, LessonProgress> {
+    PROGRESS.lock().expect("no key has panicked").clone()
+}
+
+pub fn progress(lesson: &str) -> LessonProgress {
+    let all = PROGRESS.lock().expect("no key has panicked");
+    all.get(lesson).cloned().unwrap_or_default()
+}
+
+pub fn set_progress(lesson: &str, progress: &LessonProgress) {
+    let mut all = PROGRESS.lock().expect("no key has panicked");
+    all.insert(lesson.to_owned(), progress.clone());
+}
+
+fn options() -> Options {
+    Options {
+        listing: || {
+            [builtin_content::course(&all_progress(), 0), builtin_content::scenarios()].concat()
+        },
+        open: |kind, name| match builtin_content::lesson(kind, name) {
+            Some(lesson) => Ok(lesson),
+            None => builtin_content::named(name),
+        },
+        kept: |lesson| Ok(progress(lesson)),
+        keep: |lesson, progress| {
+            set_progress(lesson, progress);
+            Ok(())
+        },
+        ..Options::default()
+    }
+}
+
+fn list_home_entries(state: &mut State) {
+    let is_searching = matches!(state.over, Some(Overlay::Palette(_)));
+    if state.home.listed.is_none() && (state.place == OpenScreen::Home || is_searching) {
+        open_home_selection::list(state);
+    }
+}
+
+/// What one key has cost.
+pub struct Wait {
+    pub place: String,
+    pub key: String,
+    /// The longest time for which the screen stood still, until the next key.
+    pub longest: Duration,
+    /// The time until the next screen, during which a wait may have been shown.
+    pub result: Duration,
+}
+
+pub struct User {
+    state: State,
+    terminal: Terminal<CrosstermBackend<Sink>>,
+    /// Where the user is, for the report.
+    place: String,
+    /// The number of keys that were pressed there.
+    presses: usize,
+    pub waits: Vec<Wait>,
+}
+
+impl User {
+    pub fn new() -> User {
+        let viewport = Viewport::Fixed(AREA);
+        let backend = CrosstermBackend::new(io::sink());
+        let terminal = Terminal::with_options(backend, TerminalOptions { viewport });
+        let mut user = User {
+            state: State::new(Start::Home, options()).expect("the standard keys"),
+            terminal: terminal.expect("a sink takes anything"),
+            place: String::new(),
+            presses: 0,
+            waits: Vec::new(),
+        };
+        user.go_home("home");
+        user
+    }
+
+    /// Starts the program again, with the progress so far. The next keys belong to `place`.
+    pub fn go_home(&mut self, place: &str) {
+        self.state = State::new(Start::Home, options()).expect("the standard keys");
+        self.state.size = (AREA.width, AREA.height);
+        place.clone_into(&mut self.place);
+        self.presses = 0;
+        self.draw();
+    }
+
+    fn draw(&mut self) {
+        let state = &mut self.state;
+        list_home_entries(state);
+        let drawn = self.terminal.draw(|frame| {
+            state.drawn = app::draw::draw(state, AREA, frame.buffer_mut());
+        });
+        drawn.expect("a sink takes anything");
+    }
+
+    /// Advances and draws one frame, and returns how long that has taken.
+    pub fn frame(&mut self) -> Duration {
+        self.frame_after(FRAME_US)
+    }
+
+    fn frame_after(&mut self, real_us: u64) -> Duration {
+        let start = Instant::now();
+        let longest = if self.state.only_asks() {
+            self.work(&|state| {
+                app::tick(state, real_us, &mut || start.elapsed() >= COMPUTING_BUDGET)
+            })
+        } else {
+            app::tick(&mut self.state, real_us, &mut || start.elapsed() >= PLAYING_BUDGET);
+            self.draw();
+            start.elapsed()
+        };
+        let taken = start.elapsed();
+        // A key that is pressed now waits for this frame.
+        if let Some(wait) = self.waits.last_mut() {
+            wait.longest = wait.longest.max(longest);
+            wait.result = wait.result.max(taken);
+        }
+        taken
+    }
+
+    /// Works and draws as the terminal does. Returns the longest time without a frame.
+    fn work(&mut self, action: &(dyn Fn(&mut State) + Sync)) -> Duration {
+        let mut last_frame = Instant::now();
+        let mut longest = Duration::ZERO;
+        let mut work = |state: &mut State| {
+            action(state);
+            list_home_entries(state);
+        };
+        worker::run(&mut self.state, &mut work, &mut |wait| {
+            black_box(wait.line(AREA));
+            longest = longest.max(last_frame.elapsed());
+            last_frame = Instant::now();
+        });
+        self.draw();
+        longest.max(last_frame.elapsed())
+    }
+
+    fn act(&mut self, key: &str, action: impl Fn(&mut State) + Sync) {
+        let start = Instant::now();
+        let longest = self.work(&action);
+        let result = start.elapsed();
+        self.presses += 1;
+        let place = format!("{}, key {}", self.place, self.presses);
+        self.waits.push(Wait { place, key: key.to_owned(), longest, result });
+    }
+
+    /// Presses a key, and waits for what it computes. Does not wait for what it plays.
+    pub fn press(&mut self, key: &str) {
+        let pressed = Button::pressed(key).expect("it is a key");
+        self.act(key, |state| _ = app::input(state, pressed));
+        self.wait_for_result();
+        if self.state.is_busy() {
+            self.frame();
+        }
+    }
+
+    pub fn press_all(&mut self, keys: &str) {
+        for key in keys.split(' ') {
+            self.press(key);
+        }
+    }
+
+    pub fn type_text(&mut self, text: &str) {
+        for letter in text.chars() {
+            self.act(&letter.to_string(), |state| _ = app::input(state, Code::Char(letter)));
+            self.wait_for_result();
+        }
+    }
+
+    /// Does what Enter does on the home screen's entry for `start`.
+    pub fn open(&mut self, start: impl Fn() -> Start + Sync) {
+        self.act("open", |state| state.open(start()));
+        self.wait_for_result();
+    }
+
+    fn wait_for_result(&mut self) {
+        for _ in 0..BACKGROUND_FRAMES_MAX {
+            if self.state.only_asks() {
+                self.frame();
+            }
+        }
+        while self.state.only_asks() && self.state.lab.is_none() && self.state.over.is_none() {
+            self.frame();
+        }
+    }
+
+    /// Watches for at most so many seconds, at four frames a second.
+    pub fn watch(&mut self, seconds: u32) {
+        for _ in 0..seconds * 4 {
+            if self.state.is_busy() {
+                self.frame_after(250_000);
+            }
+        }
+    }
+
+    /// Lists the keys that the screen offers.
+    pub fn offered_keys(&self) -> Vec<String> {
+        touch_buttons::of(&self.state).into_iter().map(|button| button.key).collect()
+    }
+
+    pub fn state(&self) -> &State {
+        &self.state
+    }
+}
