@@ -10,6 +10,7 @@
 //! CONTRIBUTING.md says how to add a screen or a command.
 
 pub mod app;
+mod background;
 pub mod boards;
 mod cast;
 pub(crate) mod design;

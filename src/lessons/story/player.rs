@@ -257,7 +257,7 @@ impl Player {
     }
 
     pub fn following(&self) -> Option<Place> {
-        self.story.beats().nth(self.index() + 1).map(|it| it.0)
+        self.story.beats().nth(self.index() + 1).map(|(place, _)| place)
     }
 
     /// Returns the first of the runs.

@@ -8,6 +8,7 @@ use crate::experiments::Trials;
 use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
 use crate::lab::Replay;
 use crate::lab::text::typography::capitalised;
+use crate::tui::background::Background;
 use crate::tui::input::action::Arrow;
 
 use crate::tui::screen_context::startup_options::Start;
@@ -46,6 +47,8 @@ const PICTURE_SCREEN_WIDTH_MIN: u16 = 78;
 #[derive(Debug, Default)]
 pub struct Lattice {
     claim_results: Vec<Proved>,
+    /// The check of the next claim, which takes too long for one frame.
+    check: Option<Background<Result<Proved, String>>>,
     selected: usize,
     error: Option<String>,
     /// The tab to which Esc returns.
@@ -58,12 +61,16 @@ impl Lattice {
         self.error.is_none() && self.claim_results.len() < ARROWS.len()
     }
 
-    /// Checks the next unchecked claim about two failure classes by simulation.
+    /// Works for a moment on the next unchecked claim about two failure classes.
     pub(super) fn check_next_claim(&mut self) {
         let Some(arrow) = ARROWS.get(self.claim_results.len()) else { return };
-        match arrow.prove(&TRIALS) {
+        let prove = move || arrow.prove(&TRIALS).map_err(|report| report.to_string());
+        let check = self.check.get_or_insert_with(|| Background::start(prove));
+        let Some(result) = check.poll() else { return };
+        self.check = None;
+        match result {
             Ok(proved) => self.claim_results.push(proved),
-            Err(report) => self.error = Some(report.to_string()),
+            Err(error) => self.error = Some(error),
         }
     }
 

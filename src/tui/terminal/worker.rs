@@ -12,14 +12,13 @@ use ratatui::layout::Rect;
 
 use crate::lessons::meter::Meter;
 use crate::tui::app::state::State;
+use crate::tui::background::STACK_BYTES;
 use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The time until a wait is first shown, and between its frames.
 const FRAME: Duration = Duration::from_millis(33);
-/// As much as a main thread usually has.
-const STACK_BYTES: usize = 8 << 20;
 const BAR_WIDTH: usize = 12;
 
 pub type Work<'a> = dyn FnMut(&mut State) + Send + 'a;

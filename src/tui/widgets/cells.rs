@@ -134,7 +134,7 @@ mod tests {
         let simple: Vec<char> = ('\0'..='\u{3000}').filter(|glyph| is_simple(*glyph)).collect();
         let mut texts: Vec<String> = simple.chunks(9).map(String::from_iter).collect();
         let others =
-            ["", "a\tb\u{7f}", "e\u{301}x", "故障 a", "▶\u{fe0f}a", "far too long for the row"];
+            ["", "a\tb\u{7f}", "e\u{301}x", "故障 a", "─\u{301}a", "far too long for the row"];
         texts.extend(others.map(str::to_owned));
         for (index, text) in texts.iter().enumerate() {
             for (x, room) in [(2, 99), (4, 3), (13, 5), (14, 5), (5, 0)] {

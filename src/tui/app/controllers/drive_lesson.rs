@@ -3,11 +3,13 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::lab::Session;
 use crate::lessons::setback::Setback;
 use crate::lessons::story::player::Player;
-use crate::lessons::{Exercise, Input, Tutor};
+use crate::lessons::{Exercise, Input, Lesson, LessonProgress, Tutor};
 use crate::tui::app::controllers;
 use crate::tui::app::state::{Overlay, State};
+use crate::tui::background::Background;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
 use crate::tui::input::{Code, Key};
@@ -23,6 +25,8 @@ use crate::tui::widgets::scroll;
 use crate::tui::widgets::scroll::PAGE_ROWS;
 use crate::tui::{home, lesson};
 use crate::{design, lessons};
+
+const STOPPED: &str = "Stopped. Your place in the lesson is saved.";
 
 /// Opens a lesson at its saved position, or shows why it cannot be opened.
 pub fn open(state: &mut State, name: &str) {
@@ -41,7 +45,7 @@ pub fn open(state: &mut State, name: &str) {
     if let Some(story) = lesson.story() {
         let player = Player::resume_with(story, kept, state.app().meter());
         if player.meter.has_stopped() {
-            return state.say("Stopped. Your place in the lesson is saved.");
+            return state.say(STOPPED);
         }
         let setback = Setback::of_player(&player);
         let mut screen = LessonScreen::new(name.to_owned(), player);
@@ -55,7 +59,9 @@ pub fn open(state: &mut State, name: &str) {
     if name == lessons::EXAM {
         kept.add_salt(controllers::exam::random(state));
     }
-    let (tutor, session) = Tutor::resume(lesson, kept.clone());
+    let Some((tutor, session)) = resume_tutor(state, lesson, kept.clone()) else {
+        return state.say(STOPPED);
+    };
     let setback = Setback::of_tutor(&tutor, &kept);
     let mut controller = LessonController::new(name.to_owned(), tutor);
     controller.file_error = wrong;
@@ -65,6 +71,18 @@ pub fn open(state: &mut State, name: &str) {
     state.open_run(lab);
     ask_for_a_reason(state);
     report_setback(state, setback);
+}
+
+/// Returns `None` if the learner stops waiting. The exam simulates all its questions when it opens.
+fn resume_tutor(state: &State, lesson: Lesson, kept: LessonProgress) -> Option<(Tutor, Session)> {
+    let meter = state.app().meter();
+    let mut resuming = Background::start(move || Tutor::resume(lesson.clone(), kept.clone()));
+    while !meter.must_stop() {
+        if let Some(resumed) = resuming.poll() {
+            return Some(resumed);
+        }
+    }
+    None
 }
 
 fn report_setback(state: &mut State, setback: Option<Setback>) {
@@ -245,8 +263,7 @@ pub(crate) fn reload(state: &mut State) {
         .app()
         .top_as::<LessonScreen>()
         .and_then(|it| controllers::load_user_lessons::find(state, &it.name));
-    let edited =
-        open.map(|own| (own.lesson.as_ref().and_then(lessons::Lesson::story), own.wrong.clone()));
+    let edited = open.map(|own| (own.lesson.as_ref().and_then(Lesson::story), own.wrong.clone()));
     if let Some(((story, wrong), screen)) = edited.zip(state.app_mut().top_as_mut::<LessonScreen>())
     {
         screen.file_error = wrong;

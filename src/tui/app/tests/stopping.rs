@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lessons::LESSONS;
 use crate::lessons::meter::Meter;
+use crate::lessons::{LESSONS, TASKS};
 use crate::tui::input::Code;
 use crate::tui::screen_context::builtin_content;
 use crate::tui::story::LessonScreen;
@@ -68,6 +68,17 @@ fn a_stopped_key_changes_neither_a_lesson_nor_its_progress() {
         }
     }
     assert!(stops >= 5, "{stops}");
+}
+
+#[test]
+fn a_lesson_or_a_task_does_not_open_if_that_is_stopped() {
+    for name in [LESSONS[0].0, TASKS[0]] {
+        let (mut state, meter) = open(Start::Home, Options::default());
+        let home = screen(&mut state);
+        meter.ask_to_stop();
+        state.open(Start::Lesson(name.to_owned()));
+        assert_eq!(screen(&mut state), home, "{name}");
+    }
 }
 
 #[test]
