@@ -139,7 +139,7 @@ fn status_rows(state: &State, area: Rect) -> u16 {
     if matches!(state.front(), Front::Home) {
         return wanted;
     }
-    wanted.min(area.height - HEIGHT_MIN)
+    wanted.min(area.height.saturating_sub(HEIGHT_MIN))
 }
 
 /// Draws the status message and the footer, with `gap` rows between them.
@@ -174,7 +174,8 @@ fn draw_homework(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Rect {
         &format!("{status} {}", homework.task),
         usize::from(area.width) - 2,
     );
-    let (own, rest) = split_top(area, (lines.len() as u16).min(area.height - HEIGHT_MIN));
+    let (own, rest) =
+        split_top(area, (lines.len() as u16).min(area.height.saturating_sub(HEIGHT_MIN)));
     let own = own.inner(Margin::new(1, 0));
     draw_rows(&lines, own, &mut Canvas { buf, theme: context.theme, area });
     if !own.is_empty() && status.width() <= own.width.into() {

@@ -34,17 +34,21 @@ impl Notice {
         if !CAN_ENLARGE || window.width >= FULL_WIDTH && window.height >= FULL_HEIGHT {
             return Notice::Hidden;
         }
+        let is_wide = window.width >= overview::LEAST.0;
         let needs_every_row = match front {
             // Its first row offers to resume a run.
             Front::Home => window.height < HEIGHT_MIN,
+            // Its first row has the time of day, which a narrow title has no room to keep.
+            Front::Incident(_) => {
+                window.height < HEIGHT_MIN || is_wide && window.height == incident::STORY_HEIGHT_MIN
+            }
             _ if window.height <= HEIGHT_MIN => true,
             Front::Lab(_) | Front::Board(_) | Front::Slide(..)
                 if window.height <= FOOTER_HEIGHT_MIN =>
             {
                 true
             }
-            Front::Lab(_) => window.height == overview::LEAST.1,
-            Front::Incident(_) => window.height == incident::STORY_HEIGHT_MIN,
+            Front::Lab(_) => is_wide && window.height == overview::LEAST.1,
             _ => false,
         };
         if needs_every_row { Notice::OverTitle } else { Notice::BelowScreen }
