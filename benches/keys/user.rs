@@ -19,12 +19,11 @@ use ratatui::layout::Rect;
 use ratatui::{Terminal, TerminalOptions, Viewport};
 
 const AREA: Rect = Rect::new(0, 0, 120, 36);
-/// The real time of one frame, and how long the terminal's event loop lets one compute.
-const FRAME_US: u64 = 33_000;
-const PLAYING_BUDGET: Duration = Duration::from_millis(8);
-const COMPUTING_BUDGET: Duration = Duration::from_millis(24);
+const FRAME: Duration = Duration::from_millis(40);
 /// A run takes keys while it computes, and an incident's reruns go on for minutes.
 const BACKGROUND_FRAMES_MAX: usize = 12;
+
+type Meanwhile<'a> = dyn FnMut(&mut worker::Wait) + 'a;
 
 /// Stands in for the progress file.
 static PROGRESS: Mutex<BTreeMap<String, LessonProgress>> = Mutex::new(BTreeMap::new());
@@ -124,20 +123,12 @@ impl User {
 
     /// Advances and draws one frame, and returns how long that has taken.
     pub fn frame(&mut self) -> Duration {
-        self.frame_after(FRAME_US)
+        self.frame_after(FRAME)
     }
 
-    fn frame_after(&mut self, real_us: u64) -> Duration {
+    fn frame_after(&mut self, real: Duration) -> Duration {
         let start = Instant::now();
-        let longest = if self.state.only_asks() {
-            self.work(&|state| {
-                app::tick(state, real_us, &mut || start.elapsed() >= COMPUTING_BUDGET)
-            })
-        } else {
-            app::tick(&mut self.state, real_us, &mut || start.elapsed() >= PLAYING_BUDGET);
-            self.draw();
-            start.elapsed()
-        };
+        let longest = self.longest_gap(|state, meanwhile| worker::tick(state, real, meanwhile));
         let taken = start.elapsed();
         // A key that is pressed now waits for this frame.
         if let Some(wait) = self.waits.last_mut() {
@@ -148,14 +139,10 @@ impl User {
     }
 
     /// Works and draws as the terminal does. Returns the longest time without a frame.
-    fn work(&mut self, action: &(dyn Fn(&mut State) + Sync)) -> Duration {
+    fn longest_gap(&mut self, work: impl FnOnce(&mut State, &mut Meanwhile<'_>)) -> Duration {
         let mut last_frame = Instant::now();
         let mut longest = Duration::ZERO;
-        let mut work = |state: &mut State| {
-            action(state);
-            list_home_entries(state);
-        };
-        worker::run(&mut self.state, &mut work, &mut |wait| {
+        work(&mut self.state, &mut |wait| {
             black_box(wait.line(AREA));
             longest = longest.max(last_frame.elapsed());
             last_frame = Instant::now();
@@ -166,7 +153,12 @@ impl User {
 
     fn act(&mut self, key: &str, action: impl Fn(&mut State) + Sync) {
         let start = Instant::now();
-        let longest = self.work(&action);
+        let mut work = |state: &mut State| {
+            action(state);
+            list_home_entries(state);
+        };
+        let longest =
+            self.longest_gap(|state, meanwhile| _ = worker::run(state, &mut work, meanwhile));
         let result = start.elapsed();
         self.presses += 1;
         let place = format!("{}, key {}", self.place, self.presses);
@@ -217,7 +209,7 @@ impl User {
     pub fn watch(&mut self, seconds: u32) {
         for _ in 0..seconds * 4 {
             if self.state.is_busy() {
-                self.frame_after(250_000);
+                self.frame_after(Duration::from_millis(250));
             }
         }
     }

@@ -30,7 +30,7 @@ use crate::tui::talk::presenter::Presenter;
 pub use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::theme::Theme;
 
-/// How many ticks a toast stays visible, about five seconds. Any key dismisses it.
+/// How many ticks a toast stays visible, about six seconds. Any key dismisses it.
 const TOAST_TICKS: u32 = 150;
 /// Number of past toasts retained for the log.
 const TOAST_HISTORY_MAX: usize = 32;

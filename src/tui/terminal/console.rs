@@ -76,10 +76,9 @@ impl Console {
         Ok(self.uncover()? || has_listed)
     }
 
-    /// Does one step of a screen's own work. That screen shows the progress, so a wait is shown only if
-    /// a key has to wait for the step.
-    pub fn compute(&mut self, state: &mut State, work: &mut Work<'_>) -> io::Result<()> {
-        worker::run(state, work, &mut |wait| {
+    /// Advances the state. A screen shows its own progress, so a wait is shown only if a key is waiting.
+    pub fn tick(&mut self, state: &mut State, real: Duration) -> io::Result<()> {
+        worker::tick(state, real, &mut |wait| {
             self.input.take_ready(&mut self.backlog.events);
             if self.backlog.has_key() {
                 self.show(wait);

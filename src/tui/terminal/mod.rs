@@ -39,12 +39,8 @@ use crate::tui::input::restore_terminal::{
     HANGUP_EXIT_CODE, IS_RAW_MODE, restore, set_mouse_capture,
 };
 
-/// Frame duration while there is ongoing work: 30 frames per second.
-const FRAME_DURATION: Duration = Duration::from_millis(33);
-/// Compute budget per frame, so that a key press always takes effect in the next frame.
-const FRAME_BUDGET: Duration = Duration::from_millis(8);
-/// Compute budget per frame while simulated time is paused and only an analysis is running.
-const ANALYSIS_WORK_MAX: Duration = Duration::from_millis(24);
+/// Frame duration while there is ongoing work: 25 frames per second.
+const FRAME_DURATION: Duration = Duration::from_millis(40);
 /// Polling interval for changes to the user's own lesson files.
 const LESSON_POLL: Duration = Duration::from_secs(1);
 /// Polling interval for commands from a talk's speaker notes window.
@@ -190,7 +186,9 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
                 }
             }
             _ = frames.tick(), if state.is_busy() => {
-                ticked = Some(tick(state, ticked, &mut console)?);
+                let now = Instant::now();
+                console.tick(state, ticked.map_or(FRAME_DURATION, |before| now - before))?;
+                ticked = Some(now);
                 dirty = true;
             }
             _ = notes_polls.tick(), if state.show.is_some() => {
@@ -221,19 +219,6 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
             draw(&mut console.screen, state)?;
         }
     }
-}
-
-/// Advances the state by the time since the tick `before`, and returns the time of this one.
-fn tick(state: &mut State, before: Option<Instant>, console: &mut Console) -> io::Result<Instant> {
-    let now = Instant::now();
-    let real_us = before.map_or(FRAME_DURATION, |before| now - before).as_micros() as u64;
-    if state.only_asks() {
-        let out_of_time = || now.elapsed() >= ANALYSIS_WORK_MAX;
-        console.compute(state, &mut |state| app::tick(state, real_us, &mut &out_of_time))?;
-    } else {
-        app::tick(state, real_us, &mut || now.elapsed() >= FRAME_BUDGET);
-    }
-    Ok(now)
 }
 
 /// Creates an interval timer that skips missed ticks.

@@ -11,6 +11,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::lessons::meter::Meter;
+use crate::tui::app;
 use crate::tui::app::state::State;
 use crate::tui::background::STACK_BYTES;
 use crate::tui::widgets::drawing::clear_area;
@@ -19,6 +20,10 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The time until a wait is first shown, and between its frames.
 const FRAME: Duration = Duration::from_millis(33);
+/// Compute budget per frame, so that a key press always takes effect in the next frame.
+const PLAYING_BUDGET: Duration = Duration::from_millis(10);
+/// Compute budget per frame while simulated time is paused and only an analysis is running.
+const ANALYSIS_BUDGET: Duration = Duration::from_millis(28);
 const BAR_WIDTH: usize = 12;
 
 pub type Work<'a> = dyn FnMut(&mut State) + Send + 'a;
@@ -96,4 +101,20 @@ pub fn run(state: &mut State, work: &mut Work<'_>, meanwhile: &mut dyn FnMut(&mu
     let has_stopped = wait.meter.has_stopped();
     wait.meter.reset();
     has_stopped
+}
+
+/// Advances the state by `real` time, and calls `meanwhile` for each frame by which that is late.
+pub fn tick(state: &mut State, real: Duration, meanwhile: &mut dyn FnMut(&mut Wait)) {
+    let budget = if state.only_asks() { ANALYSIS_BUDGET } else { PLAYING_BUDGET };
+    let deadline = Instant::now() + budget;
+    let mut work = |state: &mut State| {
+        app::tick(state, real.as_micros() as u64, &mut || Instant::now() >= deadline);
+    };
+    // One step of an analysis or of an incident can be long. Plain playback is not worth a thread.
+    let is_incident = state.lab.as_ref().is_some_and(|lab| lab.incident.shown().is_some());
+    if state.only_asks() || is_incident {
+        run(state, &mut work, meanwhile);
+    } else {
+        work(state);
+    }
 }
