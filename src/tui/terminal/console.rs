@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 
 use ratatui::Terminal;
 use ratatui::backend::{Backend, CrosstermBackend};
-use ratatui::buffer::Buffer;
+use ratatui::buffer::CellDiffOption;
 use ratatui::layout::Rect;
 
 use super::backlog::Backlog;
 use super::worker::{self, Wait, Work};
 use crate::tui::app::controllers::open_home_selection;
+use crate::tui::app::draw;
 use crate::tui::app::state::{OpenScreen, Overlay, State};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::input::{Input, paste_detection};
@@ -27,8 +28,8 @@ pub(super) struct Console {
     pub screen: Screen,
     input: Input,
     pub backlog: Backlog,
-    /// The row on which a wait is shown.
-    covered: Option<Rect>,
+    /// The row on which a wait has been shown since the last frame. It is empty if none has.
+    covered: Rect,
 }
 
 impl Console {
@@ -37,7 +38,7 @@ impl Console {
             screen: Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?),
             input: Input::open(keymap)?,
             backlog: Backlog::default(),
-            covered: None,
+            covered: Rect::ZERO,
         })
     }
 
@@ -54,7 +55,7 @@ impl Console {
 
     /// Does the work of one key. If that outlasts a frame, shows the wait, and lets Esc stop it. Returns
     /// whether a redraw is needed, apart from what the work itself has changed.
-    pub fn carry_out(&mut self, state: &mut State, work: &mut Work<'_>) -> io::Result<bool> {
+    pub fn carry_out(&mut self, state: &mut State, work: &mut Work<'_>) -> bool {
         let began = Instant::now();
         let first_late = self.backlog.events.len();
         let mut has_listed = false;
@@ -73,40 +74,45 @@ impl Console {
             self.input.take_ready(&mut self.backlog.events);
             self.backlog.forget_unseen(!has_stopped);
         }
-        Ok(self.uncover()? || has_listed)
+        has_listed || !self.covered.is_empty()
     }
 
     /// Advances the state. A screen shows its own progress, so a wait is shown only if a key is waiting.
-    pub fn tick(&mut self, state: &mut State, real: Duration) -> io::Result<()> {
+    pub fn tick(&mut self, state: &mut State, real: Duration) {
         worker::tick(state, real, &mut |wait| {
             self.input.take_ready(&mut self.backlog.events);
             if self.backlog.has_key() {
                 self.show(wait);
             }
         });
-        self.uncover().map(drop)
     }
 
+    /// Writes the wait over the last frame, without ratatui's knowledge.
     fn show(&mut self, wait: &Wait) {
         // The work cannot be abandoned here, so a closed terminal is left to the next frame.
         let Ok(size) = self.screen.size() else { return };
         let line = wait.line(size.into());
-        self.covered = Some(line.area);
-        let _ = self.write(&line).and_then(|()| self.screen.backend_mut().flush());
+        self.covered = line.area;
+        let cells = line.area.positions().map(|at| (at.x, at.y, &line[at]));
+        let backend = self.screen.backend_mut();
+        let _ = backend.draw(cells).and_then(|()| backend.flush());
     }
 
-    /// Removes the wait, and lets the next frame repaint every cell. Returns whether one was shown.
-    fn uncover(&mut self) -> io::Result<bool> {
-        let Some(row) = self.covered.take() else { return Ok(false) };
-        self.screen.swap_buffers();
-        self.write(&Buffer::empty(row))?;
-        Ok(true)
-    }
-
-    /// Writes cells over the last frame, without ratatui's knowledge.
-    fn write(&mut self, cells: &Buffer) -> io::Result<()> {
-        let placed = cells.area.positions().map(|at| (at.x, at.y, &cells[at]));
-        self.screen.backend_mut().draw(placed)
+    pub fn draw(&mut self, state: &mut State) -> io::Result<()> {
+        tui_logger::move_events();
+        let covered = std::mem::take(&mut self.covered);
+        self.screen.draw(|frame| {
+            let area = frame.area();
+            state.drawn = draw::draw(state, area, frame.buffer_mut());
+            state.size = (area.width, area.height);
+            if let Some(cursor) = state.drawn.cursor {
+                frame.set_cursor_position(cursor);
+            }
+            for at in covered.intersection(area).positions() {
+                frame.buffer_mut()[at].set_diff_option(CellDiffOption::AlwaysUpdate);
+            }
+        })?;
+        Ok(())
     }
 }
 

@@ -28,7 +28,6 @@ use signals::{Caught, Signals};
 use tokio::time::{Interval, MissedTickBehavior, interval};
 
 use super::app;
-use super::app::draw;
 use super::app::state::State;
 use super::input::action::Action;
 use super::input::paste_detection::InputItem;
@@ -158,8 +157,8 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
     let mut mouse = state.captures_mouse();
     set_up_terminal(mouse)?;
     let mut console = Console::open(&state.keymap)?;
-    console.carry_out(state, open)?;
-    draw(&mut console.screen, state)?;
+    console.carry_out(state, open);
+    console.draw(state)?;
     let [mut frames, mut lesson_polls, mut notes_polls] =
         [FRAME_DURATION, LESSON_POLL, NOTES_POLL].map(skipping_interval);
     let mut ticked: Option<Instant> = None;
@@ -182,18 +181,18 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
                 }
                 console.split_input().await;
                 while let Some(item) = console.backlog.pop() {
-                    dirty |= console.carry_out(state, &mut |state| dirty |= apply(state, &item))?;
+                    dirty |= console.carry_out(state, &mut |state| dirty |= apply(state, &item));
                 }
             }
             _ = frames.tick(), if state.is_busy() => {
                 let now = Instant::now();
-                console.tick(state, ticked.map_or(FRAME_DURATION, |before| now - before))?;
+                console.tick(state, ticked.map_or(FRAME_DURATION, |before| now - before));
                 ticked = Some(now);
                 dirty = true;
             }
             _ = notes_polls.tick(), if state.show.is_some() => {
                 let mut work = |state: &mut State| dirty |= navigate_talk::run_notes_command(state);
-                dirty |= console.carry_out(state, &mut work)?;
+                dirty |= console.carry_out(state, &mut work);
             }
             _ = lesson_polls.tick(), if !state.options.own.is_empty() => {
                 dirty |= controllers::load_user_lessons::read(state);
@@ -216,7 +215,7 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
             dirty = true;
         }
         if dirty | load_home_entries(state) {
-            draw(&mut console.screen, state)?;
+            console.draw(state)?;
         }
     }
 }
@@ -285,22 +284,4 @@ fn apply_burst(state: &mut State, text: &str) -> bool {
     let keys = line.chars().map(|c| Code::Char(if c == '\t' { ' ' } else { c }));
     keys.chain(has_enter.then_some(Code::Enter)).for_each(|key| _ = app::input(state, key));
     true
-}
-
-fn draw(screen: &mut Screen, state: &mut State) -> io::Result<()> {
-    tui_logger::move_events();
-    let mut drawn = None;
-    screen.draw(|frame| {
-        let area = frame.area();
-        let this = draw::draw(state, area, frame.buffer_mut());
-        if let Some(cursor) = this.cursor {
-            frame.set_cursor_position(cursor);
-        }
-        drawn = Some((this, area));
-    })?;
-    if let Some((this, area)) = drawn {
-        state.drawn = this;
-        state.size = (area.width, area.height);
-    }
-    Ok(())
 }
