@@ -25,7 +25,7 @@ const BACKGROUND_FRAMES_MAX: usize = 12;
 
 type Meanwhile<'a> = dyn FnMut(&mut worker::Wait) + 'a;
 
-/// Stands in for the progress file.
+/// Replaces the progress file.
 static PROGRESS: Mutex<BTreeMap<String, LessonProgress>> = Mutex::new(BTreeMap::new());
 
 fn all_progress() -> BTreeMap<String, LessonProgress> {

@@ -1,4 +1,4 @@
-//! How far a lesson's runs have been computed, shared with whoever waits for them.
+//! How far a lesson's runs have been computed, shared with the thread that waits for them.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -71,7 +71,7 @@ impl Meter {
     }
 }
 
-/// The side of whoever waits. The web build has no second thread to wait on.
+/// The side of the waiting thread. The web build has no second thread to wait on.
 #[cfg_attr(not(feature = "terminal"), expect(dead_code))]
 impl Meter {
     /// Returns the share of the work that is done, from 0 to 1, if the work has said how much there is.
