@@ -13,7 +13,6 @@ use crate::lab::incidents::{Incident, IncidentRun, Tone};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::tui::input::command::{PAGES, UP_DOWN};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::cells;
 use crate::tui::widgets::spans::draw_rows;
 
 use crate::tui::input::action::Action;
@@ -156,8 +155,7 @@ pub(crate) fn draw_still(
     let keymap = crate::tui::input::keymap::Keymap::default();
     let controls =
         Controls { keys: Vec::new(), ..crate::tui::lab::build_control_hints::of_picture(&keymap) };
-    let whole = buf.area;
-    cells::paint(buf, whole, theme.ink(StyleRole::Text));
+    buf.set_style(buf.area, theme.ink(StyleRole::Text));
     draw(&lab, &controls, theme, buf.area, buf);
 }
 
