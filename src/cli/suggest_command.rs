@@ -5,7 +5,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use crate::lab::parse::name_lookup;
 use crate::lab::parse::translate_ron_errors::one_of;
 use crate::lab::{RunSource, incidents};
-use crate::lessons::LESSONS;
+use crate::lessons::{LESSONS, topics};
 use crate::talks::TALKS;
 
 /// Adds tips to the error for an unknown subcommand, if another command accepts that name.
@@ -28,6 +28,7 @@ pub(super) fn add_tips(mut error: clap::Error) -> clap::Error {
     }
     tips.extend(incidents_containing(typed).map(|name| tip("incident", "replay", name)));
     let lesson = name_lookup::find(typed, LESSONS.iter().map(|it| it.0));
+    let lesson = lesson.or_else(|| topics::lesson_on(typed));
     tips.extend(lesson.map(|name| tip("lesson", "learn", name)));
     let talk = name_lookup::find(typed, TALKS.iter().map(|it| it.0));
     tips.extend(talk.map(|name| tip("talk", "present", name)));

@@ -28,6 +28,7 @@ pub(crate) mod setback;
 pub(crate) mod story;
 #[cfg(test)]
 mod tests;
+pub(crate) mod topics;
 pub mod tutor;
 mod validate;
 mod version;

@@ -9,7 +9,7 @@ use crate::cli::{CliError, Result, launch_tui};
 use crate::lab::decode;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::run_source::is_lesson;
-use crate::lessons::{COURSE, LESSONS, read_lesson};
+use crate::lessons::{COURSE, LESSONS, read_lesson, topics};
 use crate::tui::home::user_lessons::in_a_line;
 use crate::tui::screen_context::startup_options::{OwnLesson, Start};
 
@@ -19,7 +19,7 @@ const EXTENSION: &str = ".ron";
 /// The arguments of `learn`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A built-in lesson, by name or number (see `faultlab lessons`), or a lesson file
+    /// A built-in lesson, by number, topic or name (see `faultlab lessons`), or a lesson file
     #[arg(value_name = "LESSON|FILE")]
     lesson: Option<String>,
     /// Also list the lessons in this directory, and reload them when they change
@@ -56,7 +56,11 @@ pub fn start(args: &Args, own: &mut Vec<PathBuf>) -> Result<Start> {
         .collect();
     let names = user_lessons.iter().map(|(stem, _)| stem.as_str());
     let names = names.chain(LESSONS.iter().map(|(name, _)| *name));
-    let named = name_lookup::find(wanted, names.clone()).filter(|_| !is_file(wanted));
+    let named = if is_file(wanted) {
+        None
+    } else {
+        name_lookup::find(wanted, names.clone()).or_else(|| topics::lesson_on(wanted))
+    };
     let file = match named.or(numbered.map(|(name, _)| *name)) {
         Some(name) => match user_lessons.iter().find(|(stem, _)| stem == name) {
             Some((_, file)) => PathBuf::from(file),
@@ -67,9 +71,12 @@ pub fn start(args: &Args, own: &mut Vec<PathBuf>) -> Result<Start> {
             PathBuf::from(wanted)
         }
         None => {
-            let names: Vec<&str> = names.collect();
-            let expected =
-                format!("a file, a number from 1 to {COURSE}, or one of {}", names.join(", "));
+            let mut names: Vec<&str> = names.collect();
+            let expected = format!(
+                "a file, a number from 1 to {COURSE}, a topic such as `partitions`, or one of {}",
+                names.join(", ")
+            );
+            names.extend(topics::all());
             return Err(CliError::from(name_lookup::unknown("lesson", wanted, &expected, &names)));
         }
     };

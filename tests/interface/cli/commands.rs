@@ -352,6 +352,7 @@ fn names_ignore_case_and_separators_and_typos_get_suggestions() {
         (["lab", "rafd"], "raft"),
         (["run", "leader-crahs"], "leader-crash"),
         (["learn", "fault-error-falure"], "fault-error-failure"),
+        (["learn", "partitons"], "partitions"),
         (["protocols", "pbtf"], "pbft"),
     ] {
         assert!(refused(&arguments).contains(&format!("did you mean `{meant}`?")), "{meant}");
@@ -503,6 +504,7 @@ fn a_name_in_place_of_a_command_suggests_a_command_that_opens_it() {
         ("majority_crash", "lab", "majority-crash"),
         ("paxos-adopts", "lab", "paxos-adopts"),
         ("fault-error-failure", "learn", "fault-error-failure"),
+        ("partitions", "learn", "split"),
         ("github", "replay", "github-2018"),
         ("assumptions", "present", "assumptions"),
     ] {
