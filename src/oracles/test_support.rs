@@ -15,7 +15,10 @@ use crate::sim::{
 
 /// Runs the oracles on a textual trace and returns one line per signal for `property`, marked `+`
 /// for a raised violation or `-` for a cleared one.
+#[track_caller]
 pub(super) fn signals(property: &str, nodes: u16, script: &str) -> Vec<String> {
+    // A test that expects no signals would otherwise pass with a misspelt name.
+    assert!(super::find(property).is_some(), "there is no property `{property}`");
     let (_, emitted) = run_oracles(nodes, script);
     emitted.iter().filter(|signal| signal.property() == property).map(line).collect()
 }

@@ -319,6 +319,18 @@ mod tests {
 
     #[test]
     fn empty_frame_produces_a_complete_svg() {
-        assert!(svg(&Buffer::empty(Rect::ZERO), &ExportPalette::DARK).ends_with("</svg>\n"));
+        for (columns, rows, size) in [(0, 0, "0 0"), (0, 2, "0 38"), (3, 2, "27 38")] {
+            let frame = Buffer::empty(Rect::new(0, 0, columns, rows));
+            let picture = svg(&frame, &ExportPalette::DARK);
+            let elements: Vec<&str> = picture.lines().collect();
+            let [root, background, "</svg>"] = elements[..] else {
+                panic!("expected only a root and a background: {picture}");
+            };
+            assert!(root.starts_with("<svg xmlns=\"http://www.w3.org/2000/svg\" "), "{root}");
+            assert!(root.contains(&format!(" viewBox=\"0 0 {size}\" ")), "{root}");
+            assert!(root.ends_with("\">"), "{root}");
+            assert!(background.starts_with("<rect "), "{background}");
+            assert!(background.ends_with(" fill=\"#14181f\"/>"), "{background}");
+        }
     }
 }
