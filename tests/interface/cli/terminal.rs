@@ -29,12 +29,37 @@ fn home(at: (u16, u16)) -> Pty {
     pty
 }
 
+/// Starts an interactive shell. It gets paths as variables, so that they need no quoting, and the
+/// program is `$FAULTLAB`.
+fn shell(variables: &[(&str, &str)], at: (u16, u16)) -> Pty {
+    let mut variables = variables.to_vec();
+    variables.push(("FAULTLAB", PROGRAM));
+    let pty = Pty::start("/bin/bash", &["--norc", "--noprofile", "-i"], &variables, at);
+    pty.wait_text("PROMPT>");
+    pty
+}
+
 /// Opens the lab and waits for a leader.
 fn lab(at: (u16, u16)) -> Pty {
     let mut pty = home(at);
     pty.send("\r");
     pty.wait_text("n1 leader");
     pty
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_topic_opens_its_lesson_unless_the_user_has_a_lesson_of_that_name() {
+    let built_in = Pty::start(PROGRAM, &["learn", "partitions"], &[], (80, 24));
+    built_in.wait_text("Partitions, quorums, CAP");
+
+    let folder = tempfile::tempdir().unwrap();
+    let lesson = include_str!("../../../lessons/l02-crash-stop.ron");
+    let lesson = lesson.replacen("Crash-stop, or only silent?", "A lesson of my own", 1);
+    std::fs::write(folder.path().join("partitions.ron"), lesson).unwrap();
+    let arguments = ["learn", "partitions", "--lessons", folder.path().to_str().unwrap()];
+    let own = Pty::start(PROGRAM, &arguments, &[], (80, 24));
+    own.wait_text("A lesson of my own");
 }
 
 #[test]
@@ -215,10 +240,8 @@ fn signal_restores_the_terminal() {
 #[test]
 #[ignore = "slow"]
 fn ctrl_z_suspends_and_fg_resumes() {
-    let arguments = ["--norc", "--noprofile", "-i"];
-    let mut pty = Pty::start("/bin/bash", &arguments, &[], (100, 30));
-    pty.wait_text("PROMPT>");
-    pty.send(&format!("{PROGRAM}\n"));
+    let mut pty = shell(&[], (100, 30));
+    pty.send("\"$FAULTLAB\"\n");
     pty.wait_text("Real outages");
     pty.send("\r");
     pty.wait_text("n1 leader");
@@ -371,10 +394,9 @@ fn a_closed_window_ends_the_program_with_and_without_a_signal() {
 #[test]
 fn screen_is_redrawn_after_an_external_sigstop() {
     let file = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("stopped.pid");
-    let mut pty = Pty::start("/bin/bash", &["--norc", "--noprofile", "-i"], &[], (100, 30));
-    pty.wait_text("PROMPT>");
     let file = file.to_str().unwrap();
-    pty.send(&format!("sh -c 'echo $$ >{file}; exec {PROGRAM} lab raft'\n"));
+    let mut pty = shell(&[("PID_FILE", file)], (100, 30));
+    pty.send("sh -c 'echo $$ >\"$PID_FILE\"; exec \"$FAULTLAB\" lab raft'\n");
     pty.wait_text("n1 leader");
     pty.send(" ");
     pty.wait_text("paused");
@@ -602,9 +624,8 @@ fn the_mouse_is_released_while_the_token_is_shown_and_its_rows_can_be_graded() {
     let scratch = crate::scratch::Scratch::new();
     let data = scratch.path("data");
     let variables = [("FAULTLAB_DATA", data.to_str().unwrap())];
-    let mut pty = Pty::start("/bin/bash", &["--norc", "--noprofile", "-i"], &variables, (80, 24));
-    pty.wait_text("PROMPT>");
-    pty.send(&format!("'{PROGRAM}' lab steady\n"));
+    let mut pty = shell(&variables, (80, 24));
+    pty.send("\"$FAULTLAB\" lab steady\n");
     pty.wait_text("Raft, 5 nodes");
     pty.wait("the mouse to be captured", is_captured);
     pty.send("s");
