@@ -9,8 +9,15 @@ use crate::lab::parse::source_map::{self, Kind};
 
 /// Each release, newest first, with the number of entries at the start of `FORMER` that have been
 /// replaced since.
-const RELEASES: [(&str, usize); 6] =
-    [("0.6.0", 0), ("0.5.0", 0), ("0.4.0", 1), ("0.3.0", 2), ("0.2.0", 15), ("0.1.0", 16)];
+const RELEASES: [(&str, usize); 7] = [
+    ("0.7.0", 0),
+    ("0.6.0", 0),
+    ("0.5.0", 0),
+    ("0.4.0", 1),
+    ("0.3.0", 2),
+    ("0.2.0", 15),
+    ("0.1.0", 16),
+];
 
 /// Lists the releases to which a name can be pinned.
 pub(crate) fn releases() -> impl Iterator<Item = &'static str> {
@@ -122,9 +129,9 @@ mod tests {
             .replace("“facebook-2021”", "“facebook-2021@0.2.0”");
         assert_eq!(pin(text, "0.2.0"), expected);
         let releases = |text| readings(text).iter().map(|it| it.release).collect::<Vec<_>>();
-        assert_eq!(releases(r#"Named("facebook-2021")"#), ["0.6.0", "0.3.0", "0.1.0"]);
-        assert_eq!(releases(r#"Named("pbft-steady")"#), ["0.6.0", "0.2.0"]);
-        assert_eq!(releases(r#"Named("raft-s7-retry-budget")"#), ["0.6.0", "0.4.0"]);
+        assert_eq!(releases(r#"Named("facebook-2021")"#), ["0.7.0", "0.3.0", "0.1.0"]);
+        assert_eq!(releases(r#"Named("pbft-steady")"#), ["0.7.0", "0.2.0"]);
+        assert_eq!(releases(r#"Named("raft-s7-retry-budget")"#), ["0.7.0", "0.4.0"]);
         assert!(releases(r#"Named("steady")"#).is_empty());
     }
 }
