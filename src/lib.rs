@@ -31,6 +31,23 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
+//! # Where to look
+//!
+//! Start with the [`prelude`]. These modules are for users of the library:
+//!
+//! | To | Use |
+//! |---|---|
+//! | Read a scenario, run it and replay it | [`lab`] |
+//! | Choose a fault | [`faults`] |
+//! | Check a property | [`oracles`] |
+//! | Explain a failure | [`causes`] |
+//! | Write a protocol, or read the trace | [`sim`] |
+//! | Configure a built-in protocol, its mechanisms or its clients | [`protocols`], [`mechanisms`], [`workloads`] |
+//! | Run many seeds | [`experiments`] |
+//!
+//! `cli`, [`tui`], [`lessons`] and [`talks`] mainly serve the `faultlab` program. Their public items
+//! keep working, but most users need only `tui::run`, which opens a session in the lab.
+//!
 //! # Your own protocol
 //!
 //! Implement [`Protocol`](sim::Protocol) and [`Oracle`](oracles::Oracle), and combine them in a

@@ -8,6 +8,17 @@
 //!    the explanation if it precedes the failure and is absent without the faults (`conditions`).
 //! 3. Reruns with one setting changed, over several seeds, find remedies (`counterfactual`).
 //!
+//! Findings are first grouped into episodes, so that one outage gets one explanation. Failures that
+//! remain without the blamed faults are analysed separately.
+//!
+//! The rules never guess why a node acted: the protocol records that with `Outbox::decide`. Digests
+//! ignore decisions, so recording a new one does not invalidate replays. Oracles see only the
+//! decisions that show repeated work.
+//!
+//! Mechanisms that contained an error are taken from the trace, and confirmed by a rerun if they
+//! have a switch. Those that leave no record, such as jitter, are credited only if the rerun
+//! without them is worse.
+//!
 //! Only `render` produces English. A [`CauseAnalysis`] works incrementally and spawns no threads,
 //! so it also runs in the web build.
 

@@ -2,6 +2,8 @@
 //!
 //! A brief is a data file in `assets/briefs`. Its options and attacks fill in a scenario template,
 //! so every run is an ordinary scenario with its own `expect` and `slo`.
+//!
+//! This module therefore has no code for any one brief. `postmortem` explains a defeat with `causes`.
 
 pub(crate) mod attempt;
 mod brief;

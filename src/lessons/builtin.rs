@@ -67,20 +67,20 @@ pub(crate) const GUIDED_CASE: &str = "guided-case";
 
 /// The exercise that follows each lesson of the course, in which the learner injects its fault.
 pub(crate) const TASKS: [&str; COURSE] = [
-    "bad-disk",
-    "silence-five",
-    "break-false-suspicion",
-    "write-from-the-past",
-    "forgotten-write",
-    "applied-twice",
-    "old-value",
-    "imitate-a-crash",
-    "no-alarm",
-    "one-traitor",
-    "one-zone",
-    "break-retry-storm",
-    "leave-them-waiting",
-    "break-backbone",
+    "bad-disk",              // 1: fault, error, failure
+    "silence-five",          // 2: crash-stop
+    "break-false-suspicion", // 3: failure detectors
+    "write-from-the-past",   // 4: timing and fencing
+    "forgotten-write",       // 5: crash-recovery
+    "applied-twice",         // 6: omission
+    "old-value",             // 7: partitions
+    "imitate-a-crash",       // 8: failure models
+    "no-alarm",              // 9: gray failures
+    "one-traitor",           // 10: Byzantine failures
+    "one-zone",              // 11: correlated failures
+    "break-retry-storm",     // 12: overload
+    "leave-them-waiting",    // 13: choosing a protocol
+    "break-backbone",        // 14: Facebook
 ];
 
 fn index_in_course(lesson: &str) -> Option<usize> {

@@ -3,6 +3,10 @@
 //! `case` knows the truth. `observe` turns a run into what an operator could see, and neither
 //! it, `diagnosis` nor `risk` may import `case`. Everything here is typed data, which `tui::oncall`
 //! turns into English.
+//!
+//! `case` accepts a fault only if the reference procedure in `diagnosis` can find it. Probes and
+//! scoring use forks of the run. `marks` gives two marks: one for each diagnosis, and one for the
+//! response.
 
 pub(crate) mod bystander;
 pub(crate) mod case;

@@ -5,6 +5,9 @@
 //! `common`. Non-goals: faults, clients and correctness checks. A protocol is unaware of the faults
 //! injected into it.
 //!
+//! Each protocol declares its `Facts`, such as its quorum, and can describe its state as plain data
+//! in `diagram.rs`. A service graph is an ordinary protocol, `mesh`.
+//!
 //! `ProtocolSpec` is released and cannot grow. CONTRIBUTING.md says how to add a custom protocol.
 
 pub mod byzantine_generals;

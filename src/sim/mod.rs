@@ -3,6 +3,29 @@
 //! This module contains the models of links, disks, clocks and processes, the fault primitives, the
 //! random number generator and the trace. It has no protocols, fault classes, oracles, file I/O or
 //! UI, and it depends on no other module of this crate.
+//!
+//! `World<P, C>` is generic over the protocol and the client, and `Sim` is its object-safe
+//! interface. The kernel is not generic, so it is compiled once:
+//!
+//! ```text
+//! Kernel: event queue, links, clocks, node lifecycle, active faults, trace
+//!    │ HostEvent: message 7 has arrived   ▲ HostEffect: send message 9, start timer 2
+//!    ▼                                    │
+//! dyn Program = ProtocolHost<P>: node states, disks, timers and message payloads
+//! ```
+//!
+//! - **Disks** hold back a message until earlier writes are durable, except that heartbeats bypass
+//!   a disk that a fault has slowed.
+//! - **Inputs** precede the events of the same instant, so they apply at the same time in a rerun.
+//! - **Byzantine faults** alter a correct node's output through `Protocol::forge`, and bit flips go
+//!   through `Protocol::flip`. Nodes under the same fault collude, and oracles ignore what they
+//!   report about themselves.
+//! - **Monitors** get a reply to a ping from any running node, whereas deep checks take the normal
+//!   request path. A gray failure shows as a disagreement between monitor and clients.
+//! - **Scripts** run one sentence per input, so a rerun restores a dropped message by omitting that
+//!   input.
+//! - **The trace** has the same event ids and digest at every `TraceLevel`, so sweeps share the
+//!   lab's code path.
 
 pub mod address;
 pub mod client;

@@ -275,6 +275,38 @@ fn runs_do_not_depend_on_pointer_width() {
     );
 }
 
+/// Lists what ARCHITECTURE.md has in backticks, by line.
+fn names_in_the_map() -> Vec<Vec<String>> {
+    let map = fs::read_to_string(root().join("ARCHITECTURE.md")).expect("the map is there");
+    let quoted = |line: &str| line.split('`').skip(1).step_by(2).map(str::to_owned).collect();
+    map.lines().map(quoted).collect()
+}
+
+#[test]
+fn the_map_has_a_line_for_each_folder() {
+    let lines = names_in_the_map();
+    let mut missing = Vec::new();
+    for (parent, prefix) in [("src/tui", "tui"), ("src/lab", "lab"), ("tests", "tests")] {
+        for entry in fs::read_dir(root().join(parent)).expect("the folder is there") {
+            let entry = entry.expect("a folder can be listed");
+            let name = format!("{prefix}/{}", entry.file_name().display());
+            if entry.path().is_dir() && !lines.iter().any(|line| line.first() == Some(&name)) {
+                missing.push(name);
+            }
+        }
+    }
+    assert_no_violations("folders without a line in ARCHITECTURE.md", &missing);
+}
+
+#[test]
+fn every_path_in_the_map_exists() {
+    let mut paths = names_in_the_map().concat();
+    paths.retain(|name| name.contains('/'));
+    assert!(!paths.is_empty());
+    paths.retain(|path| !root().join(path).exists() && !root().join("src").join(path).exists());
+    assert_no_violations("paths in ARCHITECTURE.md that do not exist", &paths);
+}
+
 /// Lists the modules directly inside `folder`, as paths without `.rs`.
 fn modules_in(folder: &str) -> BTreeSet<String> {
     let name = |source: &Source| {

@@ -5,6 +5,9 @@
 //! timeline show. The file never dictates an outcome. Facts documented by the sources are stored
 //! separately, and `compare_with_sources` compares the run with them.
 //!
+//! The screen and the command line both take an incident's figures from `IncidentRun`, which has
+//! one sample per simulated second. `stored_samples` has those of the built-in incidents.
+//!
 //! CONTRIBUTING.md says how to add a built-in incident.
 
 pub mod builtin_summaries;

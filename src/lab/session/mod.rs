@@ -1,5 +1,13 @@
 //! `Session`, an interactive run that can advance, rewind, apply user commands and branch.
 //!
+//! A `Timeline` holds one history, with a snapshot every few thousand steps. A `Session` is a
+//! timeline and a position in it. Rewinding clones the nearest snapshot and runs forward. Snapshots
+//! include the oracles, so an oracle's state must be cheap to clone. Acting in the past starts a new
+//! timeline and keeps the old one.
+//!
+//! A scenario does not contain the code of a `CustomProtocol`, so a rerun must pass on
+//! `Session::custom_protocol`. `Session::new` and `Trial::new` would drop it.
+//!
 //! Read-only queries are in `accessors`.
 //!
 //! Non-goals: rendering and wall-clock time. The caller decides how far simulated time advances.

@@ -12,6 +12,10 @@
 //! | A hash of nothing that any node proposed | `fake-3` |
 //!
 //! A name depends only on what happened before its first use, so it never changes.
+//!
+//! The `Register` gives the names. Only a session's world has one, and it never affects the run. The
+//! register also records when a fault first acts, if the trace cannot show that. For example, the
+//! trace cites a slow link only when the late message arrives, but the fault acts when it is sent.
 
 mod register;
 

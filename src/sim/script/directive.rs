@@ -2,6 +2,21 @@
 //!
 //! Each of those types has a free string, and no valid name contains a colon. A *directive* is such
 //! a string that starts with a reserved prefix. Only this module knows the encoding.
+//!
+//! | Released type | Field that carries a directive |
+//! |---|---|
+//! | `Scenario` | `PlannedSwitch::switch`, which `scenario::file_form` writes as a separate field |
+//! | `RunCommand` | `Set::switch` |
+//! | `Input` | The name in a plan's only `FaultPrimitive::Turn` |
+//! | `FaultSpec` | The far end of a link fault (`faults::scripted`) |
+//! | `Lesson` | `figures`, for the source of a version 3 lesson |
+//! | `Talk` | The first run's `with`, for the source of its slides |
+//! | `Start` | `Lab::name`, for homework |
+//!
+//! Readers of users' files call `refuse` on each field that can carry one.
+//!
+//! Unlike a wrapper type, a directive survives every clone, override and rerun. An older release
+//! would skip it silently, so a replay with a new directive needs a new format version.
 
 use super::Sentence;
 use crate::sim::{FaultId, FaultPrimitive, Input, Instant, NodeSelector, Plan, StartCondition};

@@ -1,4 +1,12 @@
 //! The application's update logic: applies commands to the screen in front or to the state.
+//!
+//! A screen reads a `screen_context::Context`, changes only its own state, and asks `app` for
+//! anything else. Whatever closes or replaces the open run goes through `State::discard_run`, which
+//! asks if it is not saved. A click on a footer presses the key that is drawn there.
+//!
+//! Below 80x24, `small_window` takes a row for its notice, so a screen measures itself by
+//! `Context::size`. `recording` plays a run or a talk without a terminal, for `faultlab render` and
+//! handouts.
 
 pub(crate) mod commands;
 pub mod controllers;

@@ -1,6 +1,10 @@
 //! Plays the shots of `lab::following` one after another, and gives each sentence time to be read.
 //!
 //! All real times are in microseconds.
+//!
+//! The overview follows one `Topic` at a time. A protocol's `Facts::topic` says what a record is
+//! about, and any other record has the topic of its cause. The plans are dropped when the user
+//! changes the run, and `waiting` ends them in time for the verdict.
 
 use super::Lab;
 use super::auto_speed::RecommendedSpeed;

@@ -1,4 +1,6 @@
 //! Draws lessons of formats 1 and 2, which the exercises, the reviews and the exam are.
+//!
+//! The lessons of the course are in `story`.
 
 pub(crate) mod blocks;
 pub(crate) mod glossary;

@@ -2,6 +2,8 @@
 //!
 //! Most keys finish before the first frame is due. Opening a lesson or answering it can simulate for
 //! seconds, and parsing a file cannot be split into steps at all.
+//!
+//! A lesson's runs report their progress, and are stopped, through a `lessons::meter::Meter`.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;

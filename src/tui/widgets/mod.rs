@@ -1,4 +1,7 @@
 //! Themes, text and drawing primitives that all screens use.
+//!
+//! Styled text is `Spans`. `spans` wraps and draws it, `scroll` scrolls it, and `key_row` lays out
+//! keys.
 
 pub(crate) mod assessment_text;
 pub mod big_text;

@@ -1,7 +1,8 @@
 //! The stage: cards on a ring, and the messages that travel between them.
 //!
-//! It is the only way in which a cluster is drawn. It takes plain data and knows no run, so the lab
-//! (`overview::cluster`) and a lesson's cast (`cast::cards`) each fill in a `Stage`.
+//! It draws every small cluster; service graphs and large clusters have their own code. It takes
+//! plain data and knows no run, so the lab (`overview::cluster`) and a lesson's cast (`cast::cards`)
+//! each fill in a `Stage`.
 //!
 //! `ring` or `grid` places the cards, `card` draws one, and `fence` draws walls and frames around them.
 //! `path` finds the way between two cards, and `traffic` draws messages on it in Braille `dots`.
