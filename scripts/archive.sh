@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds an archive for this system with the binary, the manual, shell completions and licences,
-# smoke-tests its contents, and writes its checksum. On Windows, run it in Git Bash with 7-Zip.
+# Builds an archive for this system with the binary, the manual, man pages, shell completions and
+# licences, smoke-tests it, and writes its checksum. On Windows, run it in Git Bash with 7-Zip.
 #
 # Usage: scripts/archive.sh [FOLDER]    (default: target/archive)
 #
@@ -18,9 +18,13 @@ name=faultlab-$("$built" --version | cut -d ' ' -f 2)-$host
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-mkdir -p "$work/$name/completions" "$work/elsewhere" "$folder"
+mkdir -p "$work/$name"/{completions,man/man1,screenshots} "$work/elsewhere" "$folder"
 folder=$(cd "$folder" && pwd)
-cp -r "$built" README.md CHANGELOG.md LICENSE-MIT LICENSE-APACHE docs "$work/$name"
+cp "$built" LICENSE-MIT LICENSE-APACHE "$work/$name"
+scripts/notices.sh Cargo.toml "$host" "$work/$name"
+# The manual, and what it links to or uses as an example.
+cp -R README.md CHANGELOG.md CONTRIBUTING.md ARCHITECTURE.md docs assets examples lessons "$work/$name"
+cp screenshots/*.svg "$work/$name/screenshots"
 # On Windows, the symbols are in a separate file.
 [[ $host == *windows* ]] || strip "$work/$name/$program"
 if [[ $host == *linux-gnu ]]; then
@@ -32,11 +36,20 @@ if [[ $host == *linux-gnu ]]; then
         exit 1
     fi
 fi
-"$built" man >"$work/$name/faultlab.1"
-for shell in bash zsh fish; do
-    "$built" completions "$shell" >"$work/$name/completions/faultlab.$shell"
+
+pages=$work/$name/man/man1
+"$built" man >"$pages/faultlab.1"
+# The main page refers to the page of each command, in the form `faultlab\-run(1)`.
+sed -n 's/\\-/-/g; s/^faultlab-\(.*\)(1)$/\1/p' "$pages/faultlab.1" | while read -r command; do
+    "$built" man "$command" >"$pages/faultlab-$command.1"
 done
-"$built" completions powershell >"$work/$name/completions/faultlab.ps1"
+
+completions=$work/$name/completions
+"$built" completions bash >"$completions/faultlab.bash"
+"$built" completions fish >"$completions/faultlab.fish"
+"$built" completions powershell >"$completions/faultlab.ps1"
+# By default, zsh loads only files whose names start with an underscore.
+"$built" completions zsh >"$completions/_faultlab"
 
 cd "$work"
 if [[ $host == *windows* ]]; then
@@ -56,8 +69,8 @@ tried run leader-crash >report
 read -r _ met _ expected _ < <(grep -E '^expect +[0-9]+ of [0-9]+ met' report)
 [ "$met" = "$expected" ]
 tried render leader-crash --at 6s --size 80x24 --svg picture.svg
-for part in "$name"/{faultlab.1,completions/faultlab.bash,LICENSE-MIT,LICENSE-APACHE} picture.svg; do
-    [ -s "elsewhere/$part" ]
+for part in picture.svg "$name"/{man/man1/faultlab{,-run}.1,completions/_faultlab,LICENSE-{MIT,APACHE}}; do
+    [ -s "elsewhere/$part" ] || { echo "$part is missing or empty" >&2 && exit 1; }
 done
 
 cd "$folder"

@@ -3,6 +3,9 @@ name: Release
 on:
   push:
     tags: ["v[0-9]+.[0-9]+.[0-9]+"]
+  # A rehearsal. It builds and checks everything, keeps the results as artifacts, and publishes
+  # nothing, even if it is started on a tag.
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -17,7 +20,10 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - name: Check that the tag is the package's version
+        if: github.ref_type == 'tag'
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - name: Check that the changelog has this version
+        run: scripts/notes.sh
 
   checks:
     needs: version
@@ -44,6 +50,8 @@ jobs:
       - uses: actions/upload-pages-artifact@v5
         with:
           path: web/dist
+          # The default is one day, after which a failed deployment would need this whole job again.
+          retention-days: 14
 
   archive:
     name: Archive on ${{ matrix.os }}
@@ -51,6 +59,7 @@ jobs:
     runs-on: ${{ matrix.os }}
     container: ${{ matrix.container }}
     strategy:
+      fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, macos-26-intel, windows-latest]
         include:
@@ -87,16 +96,20 @@ jobs:
       - name: Verify the checksums
         working-directory: dist
         run: sha256sum --check ./*.sha256
-      - name: Create the release, with this version's upgrade notes
+      - name: Write this version's upgrade notes
+        run: |
+          scripts/notes.sh "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_SHA/" >notes.md
+          cat notes.md >>"$GITHUB_STEP_SUMMARY"
+      - name: Create the release
+        if: github.event_name == 'push'
         env:
           GH_TOKEN: ${{ github.token }}
-        run: |
-          awk -v version="${GITHUB_REF_NAME#v}" '/^## / { keep = $2 == version; next } keep' \
-            CHANGELOG.md >notes.md
-          gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes-file notes.md
+        run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes-file notes.md
 
+  # The page is built and tested on Linux alone, so it does not wait for the other systems.
   pages:
-    needs: publish
+    needs: all
+    if: github.event_name == 'push'
     runs-on: ubuntu-latest
     permissions:
       pages: write
