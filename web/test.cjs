@@ -119,7 +119,10 @@ async function manualMode(page, address) {
 async function aChangedRun(page, address) {
   await page.goto(`${address}?changed#steady`);
   await sees(page, "screen", /Raft, 5 nodes/);
-  await page.keyboard.type(":nodes=4");
+  // Tab must reach the search, and not move the browser's focus.
+  await page.keyboard.type(":node");
+  await page.keyboard.press("Tab");
+  await page.keyboard.type("4");
   await sees(page, "screen", /nodes is now 5/);
   await page.keyboard.press("Enter");
   await sees(page, "screen", /with nodes = 4[^]*keep the other/);

@@ -183,7 +183,7 @@ function isTheirs(event) {
   const isOption = IS_APPLE && event.altKey && !event.ctrlKey && !event.metaKey;
   const writes = event.key.length === 1 && (isOption || event.getModifierState("AltGraph"));
   const isShortcut = (event.ctrlKey || event.metaKey || event.altKey) && !writes;
-  const leaves = event.key === "Tab" && !last.panes;
+  const leaves = event.key === "Tab" && !last.tab;
   // The start button of a presentation remote sends F5 or Shift-F5.
   const isRemote = event.key === "F5" && last.talk;
   const isFunction = /^F([2-9]|1\d)$/.test(event.key) && !isRemote;

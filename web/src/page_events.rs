@@ -95,8 +95,8 @@ struct Changes {
     busy: bool,
     /// Cursor position, if a text field is active.
     cursor: Option<(u16, u16)>,
-    /// Whether the Tab key currently moves the focus between the TUI's panes.
-    panes: bool,
+    /// Whether the lab needs the Tab key. Otherwise the browser moves the focus out of the lab.
+    tab: bool,
     /// Whether a talk is being presented. If so, the page must not reload on F5, which presentation
     /// remotes send.
     talk: bool,
@@ -280,8 +280,7 @@ impl Page {
             theme: state.theme.name.clone(),
             busy: state.is_busy(),
             cursor: state.drawn.cursor.map(|at| (at.x, at.y)),
-            panes: state.lab.as_ref().is_some_and(|lab| lab.details)
-                && state.place == OpenScreen::Lab,
+            tab: needs_tab(state),
             talk: state.show.is_some(),
             unsaved: state.has_unsaved_run(),
             says: draw::aloud(state),
@@ -326,4 +325,13 @@ fn code(name: &str) -> Option<Code> {
         "F5" => Code::F(5),
         _ => return None,
     })
+}
+
+/// Tab turns the page of an explanation, completes a name in the search, and selects a pane. Esc
+/// leaves each of these, so the keyboard is never trapped in the lab.
+fn needs_tab(state: &State) -> bool {
+    if matches!(state.over, Some(Overlay::Why | Overlay::Palette(_))) {
+        return true;
+    }
+    state.place == OpenScreen::Lab && state.lab.as_ref().is_some_and(|lab| lab.details)
 }
