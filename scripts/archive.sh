@@ -9,6 +9,9 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 folder=${1:-target/archive}
 
+# Usage: man_references FILE...    Lists the pages that these refer to, in the form `faultlab\-run(1)`.
+man_references() { sed -n 's/\\-/-/g; s/^\(faultlab-.*\)(1)$/\1/p' "$@"; }
+
 cargo build --release --locked
 host=$(rustc -vV | sed -n 's/^host: //p')
 program=faultlab
@@ -39,9 +42,9 @@ fi
 
 pages=$work/$name/man/man1
 "$built" man >"$pages/faultlab.1"
-# The main page refers to the page of each command, in the form `faultlab\-run(1)`.
-sed -n 's/\\-/-/g; s/^faultlab-\(.*\)(1)$/\1/p' "$pages/faultlab.1" | while read -r command; do
-    "$built" man "$command" >"$pages/faultlab-$command.1"
+for page in $(man_references "$pages/faultlab.1"); do
+    # `help` would list a page for each of its arguments, such as faultlab-help-run(1).
+    "$built" man "${page#faultlab-}" | sed '/^\.SH SUBCOMMANDS/,$d' >"$pages/$page.1"
 done
 
 completions=$work/$name/completions
@@ -69,7 +72,11 @@ tried run leader-crash >report
 read -r _ met _ expected _ < <(grep -E '^expect +[0-9]+ of [0-9]+ met' report)
 [ "$met" = "$expected" ]
 tried render leader-crash --at 6s --size 80x24 --svg picture.svg
-for part in picture.svg "$name"/{man/man1/faultlab{,-run}.1,completions/_faultlab,LICENSE-{MIT,APACHE}}; do
+parts=(picture.svg "$name"/{man/man1/faultlab-run.1,completions/_faultlab,LICENSE-{MIT,APACHE}})
+for page in $(man_references "$pages"/*); do
+    parts+=("$name/man/man1/$page.1")
+done
+for part in "${parts[@]}"; do
     [ -s "elsewhere/$part" ] || { echo "$part is missing or empty" >&2 && exit 1; }
 done
 
