@@ -223,7 +223,8 @@ fn give_another_value(state: &mut State, present: &str) {
             let digit = present[last..=last].parse::<u8>().expect("a digit") % 9 + 1;
             format!("{}{digit}{}", &present[..last], &present[last + 1..])
         }
-        None => "4".to_owned(),
+        // A quorum is shown as "a majority". It cannot exceed the three nodes of the smallest cluster.
+        None => "3".to_owned(),
     };
     app::input(state, Event::Paste(value));
     play(state, "enter");
