@@ -138,6 +138,12 @@ impl Breaker {
         }
     }
 
+    /// Lists the circuits that wait for the result of a trial.
+    pub(crate) fn half_open(&self) -> impl Iterator<Item = Option<Address>> {
+        let waiting = self.circuits.iter().filter(|(_, state)| **state == State::HalfOpen);
+        waiting.map(|(circuit, _)| *circuit)
+    }
+
     /// Enables or disables the breaker, and closes all circuits.
     pub fn set(&mut self, on: bool) {
         self.on = on;

@@ -175,6 +175,12 @@ impl LoadBalancer {
         }
     }
 
+    /// Returns the number of requests in flight, if the policy counts them.
+    pub(crate) fn outstanding(&self) -> Option<usize> {
+        let counts = self.outstanding.values().map(|count| *count as usize);
+        (self.policy != Balancer::RoundRobin).then(|| counts.sum())
+    }
+
     /// Resets the count of outstanding requests to zero for every instance.
     pub(crate) fn reset_outstanding(&mut self) {
         self.outstanding.clear();

@@ -48,7 +48,7 @@ pub use instance::durable_state::{DiskContents, DiskWrite};
 pub use instance::long_outage::{Control, RecoveryTimer};
 pub use instance::message_queue::QueuedMessage;
 pub use instance::state::State;
-use instance::{Step, long_outage, status_report};
+use instance::{Step, invariants, long_outage, status_report};
 pub use long_outage_spec::{Action, ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
 pub use message::{Answer, Message};
 pub use resolved_graph::{Kind, ResolvedService, ServiceGraph};
@@ -282,6 +282,10 @@ impl Protocol for Mesh {
             _ => return None,
         };
         Some(Message::Answer { call, with })
+    }
+
+    fn broken_invariant(&self, state: &State) -> Option<&'static str> {
+        invariants::first_broken(self.service_of(state.me), state)
     }
 
     fn glance(&self, state: &State) -> NodeStatus {

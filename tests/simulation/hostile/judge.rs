@@ -6,6 +6,7 @@ use faultlab::oracles::{Finding, OracleSet, Severity, Signal, State};
 use faultlab::sim::{Address, Instant, Span, TraceLevel, TraceSink};
 
 use super::case::Case;
+use super::circuits::Circuits;
 use super::cluster::{Cluster, Service};
 use super::requests::Requests;
 
@@ -36,6 +37,7 @@ pub struct Run {
     /// The findings that have been raised and not yet taken.
     findings: Vec<Finding>,
     requests: Requests,
+    circuits: Circuits,
 }
 
 impl Run {
@@ -44,7 +46,7 @@ impl Run {
         let world = build_simulation::world(scenario, seed, &mut sink);
         let driver = Driver::new(world, build_simulation::journal(scenario));
         let oracles = build_simulation::panel(scenario);
-        Run { driver, sink, oracles, findings: Vec::new(), requests }
+        Run { driver, sink, oracles, findings: Vec::new(), requests, circuits: Circuits::default() }
     }
 
     /// Runs to `until`, and returns the first internal invariant that a correct node violates.
@@ -55,6 +57,10 @@ impl Run {
             for record in self.sink.records.drain(..) {
                 self.oracles.observe(&record, &mut signals);
                 self.requests.observe(&record);
+                if let Some(rule) = self.circuits.observe(&record) {
+                    let detail = format!("a client violates it at {}", record.at);
+                    first.get_or_insert(Failure { claim: Claim::Invariant(rule), detail });
+                }
             }
             if first.is_none()
                 && let Some((node, invariant)) = self.driver.world().broken_invariant()

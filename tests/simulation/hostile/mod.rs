@@ -3,15 +3,18 @@
 //! A seed draws a cluster with its settings (`clusters`), and a schedule of a few kinds of fault
 //! (`schedule`). The run must keep every safety property that the protocol lists, and the nodes'
 //! internal invariants. In the liveness phase that follows, only enough nodes heal, and new requests
-//! must succeed (`judge`). A failure is printed as a shrunk scenario file.
+//! must succeed (`judge`). A failure is printed as a shrunk scenario file. Service graphs have
+//! their own cases and judge (`graphs`).
 //!
 //! `FAULTLAB_SEEDS`, such as `17` or `5001..=9000`, replaces the usual seeds.
 
 mod case;
+mod circuits;
 mod cluster;
 mod dice;
 mod environment;
 mod faults;
+mod graphs;
 mod judge;
 mod regressions;
 mod requests;
@@ -22,6 +25,7 @@ mod takeover;
 
 mod clusters {
     pub mod chains;
+    pub mod clients;
     pub mod commit;
     pub mod consensus;
     pub mod epidemic;
@@ -33,9 +37,8 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use case::Case;
-use cluster::Cluster;
-use dice::Dice;
-use judge::{Claim, Failure, judge};
+use judge::{Claim, Failure};
+use shrink::Shrinkable;
 
 use crate::share::share;
 
@@ -58,15 +61,15 @@ fn parse_seeds(text: &str) -> Vec<u64> {
     seeds
 }
 
-fn sweep(draw_cluster: fn(&mut Dice) -> Cluster) {
+fn sweep<C: Shrinkable>(draw: impl Fn(u64) -> C) {
     let seeds = match std::env::var("FAULTLAB_SEEDS") {
         Ok(text) => parse_seeds(&text),
         Err(_) => share(1..=RUNS).collect(),
     };
-    let mut failures: BTreeMap<Claim, Vec<(Case, Failure)>> = BTreeMap::new();
+    let mut failures: BTreeMap<Claim, Vec<(C, Failure)>> = BTreeMap::new();
     let (mut runs, mut failed) = (0, 0);
     for seed in seeds {
-        let case = Case::draw(draw_cluster, seed);
+        let case = draw(seed);
         runs += 1;
         if let Some(failure) = judge_and_name_panic(&case) {
             // Shrinking can take minutes, so name the failure at once.
@@ -87,22 +90,22 @@ fn sweep(draw_cluster: fn(&mut Dice) -> Cluster) {
 }
 
 /// Judges a case. If the simulator panics, this prints the scenario first.
-fn judge_and_name_panic(case: &Case) -> Option<Failure> {
-    std::panic::catch_unwind(|| judge(case)).unwrap_or_else(|panic| {
-        eprintln!("This run panics:\n{}", case.text(None));
+fn judge_and_name_panic(case: &impl Shrinkable) -> Option<Failure> {
+    std::panic::catch_unwind(|| case.judge()).unwrap_or_else(|panic| {
+        eprintln!("This run panics:\n{}", case.file(None));
         std::panic::resume_unwind(panic)
     })
 }
 
 /// Lists the seeds that break one claim, and prints the first as a shrunk scenario file.
-fn report(failures: &[(Case, Failure)]) -> String {
-    let seeds: Vec<u64> = failures.iter().map(|(case, _)| case.seed).collect();
+fn report<C: Shrinkable>(failures: &[(C, Failure)]) -> String {
+    let seeds: Vec<u64> = failures.iter().map(|(case, _)| case.seed()).collect();
     let (case, failure) = failures[0].clone();
     let (case, Failure { claim, detail }) = shrink::shrink(case, failure);
     let mut text = format!("\n// {claim:?} fails with seeds {seeds:?}.\n");
-    writeln!(text, "// `faultlab run FILE --seed {}` repeats this run: {detail}", case.seed)
+    writeln!(text, "// `faultlab run FILE --seed {}` repeats this run: {detail}", case.seed())
         .expect("a string can grow");
-    text + &case.text(claim.property())
+    text + &case.file(claim.property())
 }
 
 macro_rules! sweeps {
@@ -110,7 +113,7 @@ macro_rules! sweeps {
         #[test]
         #[ignore = "slow"]
         fn $protocol() {
-            sweep(clusters::$family::$protocol);
+            sweep(|seed| Case::draw(clusters::$family::$protocol, seed));
         }
     )*};
 }
@@ -130,4 +133,11 @@ sweeps![
     epidemic::gossip,
     epidemic::swim,
     epidemic::phi_accrual,
+    clients::client_mechanisms,
 ];
+
+#[test]
+#[ignore = "slow"]
+fn service_graphs() {
+    sweep(graphs::GraphCase::draw);
+}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use faultlab::sim::{ClientReport, EventKind, Instant, Op, Outcome, Record, Span};
+use faultlab::sim::{Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, Record, Span};
 
 /// A cluster has recovered once this many requests in a row have succeeded, over `STREAK_TIME`.
 const STREAK: usize = 20;
@@ -44,6 +44,7 @@ impl Requests {
     pub fn observe(&mut self, record: &Record) {
         let EventKind::Client(report) = record.what else { return };
         let (call, status) = match report {
+            ClientReport::Called { call: CallId { client: Address::Monitor(_), .. }, .. } => return,
             ClientReport::Called { call, op } if record.at >= self.calm => {
                 self.open.insert(call.key(), self.all.len());
                 self.all.push(Request { start: record.at, op, status: Status::Open });

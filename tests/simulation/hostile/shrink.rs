@@ -3,34 +3,65 @@
 use super::case::Case;
 use super::judge::{Failure, judge};
 
+/// A hostile run that consists of removable parts.
+pub trait Shrinkable: Clone + std::panic::RefUnwindSafe {
+    fn seed(&self) -> u64;
+
+    /// Formats the scenario file, which expects `property` to hold.
+    fn file(&self, property: Option<&str>) -> String;
+
+    /// Runs the case, and finds the first claim that it breaks.
+    fn judge(&self) -> Option<Failure>;
+
+    /// Counts its settings and faults.
+    fn size(&self) -> usize;
+
+    /// Removes one part, counting the settings first and then the faults. Returns `None` if the
+    /// claims depend on that part.
+    fn without(&self, index: usize) -> Option<Self>;
+}
+
 /// Returns a case that breaks the same claim, and from which nothing more can be removed.
-pub fn shrink(mut case: Case, mut failure: Failure) -> (Case, Failure) {
+pub fn shrink<C: Shrinkable>(mut case: C, mut failure: Failure) -> (C, Failure) {
     loop {
-        let before = size(&case);
+        let before = case.size();
         // From the end, so that a removal does not move the parts that are still to be tried.
         for index in (0..before).rev() {
-            let Some(smaller) = without(&case, index) else { continue };
-            if let Some(found) = judge(&smaller).filter(|found| found.claim == failure.claim) {
+            let Some(smaller) = case.without(index) else { continue };
+            if let Some(found) = smaller.judge().filter(|found| found.claim == failure.claim) {
                 (case, failure) = (smaller, found);
             }
         }
-        if size(&case) == before {
+        if case.size() == before {
             return (case, failure);
         }
     }
 }
 
-fn size(case: &Case) -> usize {
-    case.cluster.settings.len() + case.faults.len()
-}
-
-/// Removes one part of a case, counting its settings first and then its faults.
-fn without(case: &Case, index: usize) -> Option<Case> {
-    let mut smaller = case.clone();
-    match case.cluster.settings.get(index) {
-        Some(setting) if setting.is_needed => return None,
-        Some(_) => drop(smaller.cluster.settings.remove(index)),
-        None => drop(smaller.faults.remove(index - case.cluster.settings.len())),
+impl Shrinkable for Case {
+    fn seed(&self) -> u64 {
+        self.seed
     }
-    Some(smaller)
+
+    fn file(&self, property: Option<&str>) -> String {
+        self.text(property)
+    }
+
+    fn judge(&self) -> Option<Failure> {
+        judge(self)
+    }
+
+    fn size(&self) -> usize {
+        self.cluster.settings.len() + self.faults.len()
+    }
+
+    fn without(&self, index: usize) -> Option<Case> {
+        let mut smaller = self.clone();
+        match self.cluster.settings.get(index) {
+            Some(setting) if setting.is_needed => return None,
+            Some(_) => drop(smaller.cluster.settings.remove(index)),
+            None => drop(smaller.faults.remove(index - self.cluster.settings.len())),
+        }
+        Some(smaller)
+    }
 }

@@ -9,6 +9,7 @@ mod connection_limit;
 pub(super) mod durable_state;
 mod health_probes;
 mod incoming_requests;
+pub(super) mod invariants;
 mod lifecycle;
 pub(super) mod long_outage;
 pub(super) mod message_queue;

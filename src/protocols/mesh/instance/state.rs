@@ -59,6 +59,18 @@ impl WorkOrigin {
         )
     }
 
+    /// Returns whether an instance, a user or a monitor waits for the response.
+    pub const fn has_caller(self) -> bool {
+        matches!(
+            self,
+            WorkOrigin::Instance(..) | WorkOrigin::IncomingProbe(..) | WorkOrigin::User(..)
+        )
+    }
+
+    pub const fn needs_worker(self) -> bool {
+        self.has_caller() || matches!(self, WorkOrigin::QueuedProbe(..))
+    }
+
     /// Returns the service instance that sent the request, or `None` for client requests and
     /// internal tasks.
     pub const fn instance(self) -> Option<Address> {
