@@ -3,6 +3,9 @@
 //!
 //! A closed circuit passes all requests, and an open one passes none. After a timeout it becomes
 //! half-open and passes one trial request, whose result closes or reopens it.
+//!
+//! Each allowed attempt has a `Permit`, which it returns however it ends. As in gobreaker, a result
+//! counts only if the circuit has not changed state since the attempt began.
 
 use serde::{Deserialize, Serialize};
 
@@ -48,15 +51,47 @@ enum State {
     HalfOpen,
 }
 
+impl State {
+    const CLOSED: State = State::Closed { failure_count: 0 };
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Entry {
+    state: State,
+    /// The breaker's generation when the circuit last opened, closed or became half-open.
+    since: u32,
+}
+
+/// An attempt that a breaker has allowed. Pass it to `Breaker::finish` when the attempt ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Permit {
+    pub node: Address,
+    pub is_trial: bool,
+    generation: u32,
+}
+
+/// How an attempt has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ending {
+    Succeeded,
+    Failed,
+    /// The caller no longer waits for the result, which says nothing about the node.
+    Abandoned,
+}
+
 /// A client's circuit breaker.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Breaker {
     spec: BreakerSpec,
     /// Whether the breaker is enabled.
     pub on: bool,
-    /// The state of each circuit, keyed by node (or by `None` if one circuit covers the whole
-    /// cluster). A circuit without an entry is closed and has no recorded failures.
-    circuits: SmallMap<Option<Address>, State>,
+    /// Each circuit, keyed by node (or by `None` if one circuit covers the whole cluster). A circuit
+    /// without an entry is closed and has no recorded failures.
+    circuits: SmallMap<Option<Address>, Entry>,
+    /// Number of changes of state in all circuits.
+    generation: u32,
+    /// Whether the run must behave as it did up to 0.7.0, when late results counted too.
+    pub(crate) has_rules_of_0_7: bool,
 }
 
 /// A breaker's decision on a request.
@@ -73,7 +108,7 @@ pub enum BreakerDecision {
 impl Breaker {
     /// Creates a breaker with all circuits closed.
     pub fn new(spec: BreakerSpec, on: bool) -> Breaker {
-        Breaker { spec, on, circuits: SmallMap::new() }
+        Breaker { spec, on, circuits: SmallMap::new(), generation: 0, has_rules_of_0_7: false }
     }
 
     /// Returns the key of the circuit for `node`: the node itself, or `None` for the whole cluster.
@@ -81,66 +116,128 @@ impl Breaker {
         Some(node).filter(|_| self.spec.scope == Scope::Node)
     }
 
-    /// Decides whether a request to `node` is allowed. An open circuit becomes half-open once its
-    /// timeout has expired.
-    pub fn asks(&mut self, node: Address, now: Instant) -> BreakerDecision {
-        let circuit = self.circuit(node);
-        let Some(state) = self.circuits.get_mut(&circuit).filter(|_| self.on) else {
+    fn state(&self, node: Address) -> State {
+        let entry = self.circuits.get(&self.circuit(node));
+        entry.map_or(State::CLOSED, |entry| entry.state)
+    }
+
+    fn change_state(&mut self, node: Address, state: State) {
+        self.generation += 1;
+        self.circuits.insert(self.circuit(node), Entry { state, since: self.generation });
+    }
+
+    fn set_failure_count(&mut self, node: Address, failure_count: u16) {
+        let unused = Entry { state: State::CLOSED, since: 0 };
+        let entry = self.circuits.entry(self.circuit(node)).or_insert(unused);
+        entry.state = State::Closed { failure_count };
+    }
+
+    /// Returns what `asks` would decide, without starting a trial.
+    pub(crate) fn decision(&self, node: Address, now: Instant) -> BreakerDecision {
+        if !self.on {
             return BreakerDecision::Passes;
-        };
-        match *state {
+        }
+        match self.state(node) {
             State::Closed { .. } => BreakerDecision::Passes,
-            State::Open { until } if now >= until => {
-                *state = State::HalfOpen;
-                BreakerDecision::Tries
-            }
+            State::Open { until } if now >= until => BreakerDecision::Tries,
             State::Open { .. } | State::HalfOpen => BreakerDecision::Refuses,
         }
     }
 
-    /// Records a response from `node`. Returns the new circuit state if it changed.
-    pub fn succeeded(&mut self, node: Address) -> Option<Circuit> {
-        let was = self.circuits.remove(&self.circuit(node))?;
-        let closes = self.on && !matches!(was, State::Closed { .. });
-        closes.then_some(Circuit::Closed)
+    /// Decides whether a request to `node` is allowed. An open circuit becomes half-open once its
+    /// timeout has expired.
+    pub fn asks(&mut self, node: Address, now: Instant) -> BreakerDecision {
+        let decision = self.decision(node, now);
+        if decision == BreakerDecision::Tries {
+            self.change_state(node, State::HalfOpen);
+        }
+        decision
     }
 
-    /// Records a failed attempt at `node`. Returns the new circuit state if it changed.
+    /// Starts an attempt at `node`, if its circuit allows one.
+    pub(crate) fn admit(&mut self, node: Address, now: Instant) -> Option<Permit> {
+        let decision = self.asks(node, now);
+        let is_trial = decision == BreakerDecision::Tries;
+        let permit = Permit { node, is_trial, generation: self.generation };
+        (decision != BreakerDecision::Refuses).then_some(permit)
+    }
+
+    /// Records how an attempt has ended. Returns the new circuit state if it changed.
+    pub(crate) fn finish(
+        &mut self,
+        permit: Permit,
+        ending: Ending,
+        now: Instant,
+    ) -> Option<Circuit> {
+        let node = permit.node;
+        let entry = self.circuits.get(&self.circuit(node));
+        if entry.is_some_and(|entry| entry.since > permit.generation) {
+            return self.record_late(node, ending, now);
+        }
+        if ending == Ending::Abandoned && self.state(node) == State::HalfOpen {
+            // The next attempt becomes the trial.
+            self.change_state(node, State::Open { until: now });
+            return Some(Circuit::Open);
+        }
+        self.record(node, ending, now)
+    }
+
+    /// Handles a result whose attempt has ended already, or began before the circuit changed state.
+    pub(crate) fn record_late(
+        &mut self,
+        node: Address,
+        ending: Ending,
+        now: Instant,
+    ) -> Option<Circuit> {
+        if self.has_rules_of_0_7 { self.record(node, ending, now) } else { None }
+    }
+
+    fn record(&mut self, node: Address, ending: Ending, now: Instant) -> Option<Circuit> {
+        match ending {
+            Ending::Succeeded => self.succeeded(node),
+            Ending::Failed => self.failed(node, now),
+            Ending::Abandoned => None,
+        }
+    }
+
+    /// Records a response from `node`, unless its circuit is open. Returns the new circuit state if
+    /// it changed.
+    pub fn succeeded(&mut self, node: Address) -> Option<Circuit> {
+        match self.state(node) {
+            State::CLOSED | State::Open { .. } => None,
+            State::Closed { .. } => {
+                self.set_failure_count(node, 0);
+                None
+            }
+            State::HalfOpen => {
+                self.change_state(node, State::CLOSED);
+                self.on.then_some(Circuit::Closed)
+            }
+        }
+    }
+
+    /// Records a failed attempt at `node`, unless its circuit is open. Returns the new circuit state
+    /// if it changed.
     pub fn failed(&mut self, node: Address, now: Instant) -> Option<Circuit> {
         if !self.on {
             return None;
         }
-        let open = State::Open { until: now + self.spec.open };
-        let failures = self.spec.failures;
-        let circuit = self.circuit(node);
-        let state = self.circuits.entry(circuit).or_insert(State::Closed { failure_count: 0 });
-        match state {
-            State::Closed { failure_count: failed } => {
-                *failed += 1;
-                if *failed < failures {
-                    return None;
-                }
+        match self.state(node) {
+            State::Open { .. } => None,
+            State::Closed { failure_count } if failure_count + 1 < self.spec.failures => {
+                self.set_failure_count(node, failure_count + 1);
+                None
             }
-            State::HalfOpen => {}
-            // The circuit is already open, so the failed attempt must have started before it
-            // opened. Ignore the failure, which would otherwise keep the circuit open for longer.
-            State::Open { .. } => return None,
-        }
-        *state = open;
-        Some(Circuit::Open)
-    }
-
-    /// Records that an attempt at `node` was cancelled. A half-open circuit allows only one trial
-    /// request, so if the trial was cancelled, the next request becomes the trial.
-    pub(crate) fn record_cancellation(&mut self, node: Address) {
-        if let Some(state @ State::HalfOpen) = self.circuits.get_mut(&self.circuit(node)) {
-            *state = State::Open { until: Instant::ZERO };
+            State::Closed { .. } | State::HalfOpen => {
+                self.change_state(node, State::Open { until: now + self.spec.open });
+                Some(Circuit::Open)
+            }
         }
     }
 
     /// Lists the circuits that wait for the result of a trial.
     pub(crate) fn half_open(&self) -> impl Iterator<Item = Option<Address>> {
-        let waiting = self.circuits.iter().filter(|(_, state)| **state == State::HalfOpen);
+        let waiting = self.circuits.iter().filter(|(_, entry)| entry.state == State::HalfOpen);
         waiting.map(|(circuit, _)| *circuit)
     }
 
@@ -180,6 +277,38 @@ mod tests {
         assert_eq!(breaker.asks(N1, at(3)), BreakerDecision::Tries);
         assert_eq!(breaker.succeeded(N1), Some(Circuit::Closed));
         assert_eq!(breaker.asks(N1, at(3)), BreakerDecision::Passes);
+    }
+
+    #[test]
+    fn only_an_attempt_from_the_current_state_counts() {
+        let mut breaker = breaker(Scope::Node);
+        let later = Instant::ZERO + Span::secs(1);
+        let old = breaker.admit(N1, Instant::ZERO).expect("the circuit is closed");
+        let ignores_old = |breaker: &Breaker| {
+            [Ending::Succeeded, Ending::Failed, Ending::Abandoned].into_iter().all(|ending| {
+                let mut copy = breaker.clone();
+                copy.finish(old, ending, later).is_none() && copy == *breaker
+            })
+        };
+        breaker.finish(old, Ending::Failed, Instant::ZERO);
+        assert_eq!(breaker.finish(old, Ending::Failed, Instant::ZERO), Some(Circuit::Open));
+        assert!(ignores_old(&breaker), "while it is open");
+        let trial = breaker.admit(N1, later).expect("the open time is over");
+        assert!(ignores_old(&breaker), "while it is half-open");
+        assert_eq!(breaker.finish(trial, Ending::Succeeded, later), Some(Circuit::Closed));
+        assert!(ignores_old(&breaker), "once it has closed again");
+    }
+
+    #[test]
+    fn the_next_attempt_replaces_an_abandoned_trial() {
+        let mut breaker = breaker(Scope::Whole);
+        let later = Instant::ZERO + Span::secs(1);
+        breaker.failed(N1, Instant::ZERO);
+        breaker.failed(N1, Instant::ZERO);
+        let trial = breaker.admit(N1, later).expect("the open time is over");
+        assert_eq!(breaker.admit(N2, later), None);
+        breaker.finish(trial, Ending::Abandoned, later);
+        assert!(breaker.admit(N2, later).is_some_and(|next| next.is_trial));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::circuit_breaker::{Breaker, BreakerDecision};
+use super::circuit_breaker::{Breaker, BreakerDecision, Ending, Permit};
 
 #[doc(hidden)]
 pub use crate::compat::types::mechanisms_load_balancer::*;
@@ -134,45 +134,65 @@ impl LoadBalancer {
         other.inspect(|instance| self.mark_selected(*instance)).or_else(|| self.candidates().next())
     }
 
+    /// Returns whether there are instances to select, and `breaker` refuses them all.
+    pub(crate) fn are_all_refused(&self, breaker: &Breaker, now: Instant) -> bool {
+        let is_refused = |instance| breaker.decision(instance, now) == BreakerDecision::Refuses;
+        self.candidates().next().is_some() && self.candidates().all(is_refused)
+    }
+
     /// Selects an instance that the circuit breaker allows, skipping `avoid` if there is an
-    /// alternative. `draw` returns a random number below its argument. The caller must call
-    /// `finish_request` when the request ends.
+    /// alternative. `draw` returns a random number below its argument. The caller must pass the
+    /// permit to `finish` when the attempt ends.
     pub(crate) fn select(
         &mut self,
         avoid: Option<Address>,
         (breaker, now): (&mut Breaker, Instant),
         draw: impl FnOnce(u64) -> u64,
-    ) -> Result<Address, CallFailure> {
-        let mut is_allowed =
-            |instance: &Address| breaker.asks(*instance, now) != BreakerDecision::Refuses;
+    ) -> Result<Permit, CallFailure> {
         if self.policy == Balancer::RoundRobin {
+            // An instance that is refused uses up its turn too.
             for _ in 0..self.ready().max(1) {
                 let instance = self.next(avoid).ok_or(CallFailure::NoInstance)?;
-                if is_allowed(&instance) {
-                    return Ok(instance);
+                if let Some(permit) = breaker.admit(instance, now) {
+                    return Ok(permit);
                 }
             }
-            return Err(CallFailure::BreakerOpen);
         }
         let (mut best, last): (Vec<_>, Vec<_>) =
-            self.candidates().partition(|it| Some(*it) != avoid);
+            self.candidates().partition(|instance| Some(*instance) != avoid);
+        if best.is_empty() && last.is_empty() {
+            return Err(CallFailure::NoInstance);
+        }
+        // Otherwise a refused instance would pass its whole share of the draws to its neighbour.
+        if !breaker.has_rules_of_0_7 {
+            best.retain(|instance| breaker.decision(*instance, now) != BreakerDecision::Refuses);
+        }
         match (self.policy, best.len()) {
-            (_, 0) if last.is_empty() => return Err(CallFailure::NoInstance),
             (Balancer::Random, count @ 2..) => best.rotate_left(draw(count as u64) as usize),
             _ => best.sort_by_key(|instance| self.outstanding.get(instance).copied().unwrap_or(0)),
         }
-        let instance =
-            best.into_iter().chain(last).find(is_allowed).ok_or(CallFailure::BreakerOpen)?;
-        self.mark_selected(instance);
-        *self.outstanding.entry(instance).or_default() += 1;
-        Ok(instance)
+        for instance in best.into_iter().chain(last) {
+            let Some(permit) = breaker.admit(instance, now) else { continue };
+            self.mark_selected(instance);
+            if self.policy != Balancer::RoundRobin {
+                *self.outstanding.entry(instance).or_default() += 1;
+            }
+            return Ok(permit);
+        }
+        Err(CallFailure::BreakerOpen)
     }
 
-    /// Records that a request to an instance has been answered or abandoned.
-    pub(crate) fn finish_request(&mut self, instance: Address) {
-        if let Some(open) = self.outstanding.get_mut(&instance) {
-            *open = open.saturating_sub(1);
+    /// Ends an attempt that `select` has started, for the balancer and for the breaker.
+    pub(crate) fn finish(
+        &mut self,
+        permit: Permit,
+        ending: Ending,
+        (breaker, now): (&mut Breaker, Instant),
+    ) {
+        if let Some(open) = self.outstanding.get_mut(&permit.node) {
+            *open -= 1;
         }
+        breaker.finish(permit, ending, now);
     }
 
     /// Returns the number of requests in flight, if the policy counts them.
@@ -180,16 +200,12 @@ impl LoadBalancer {
         let counts = self.outstanding.values().map(|count| *count as usize);
         (self.policy != Balancer::RoundRobin).then(|| counts.sum())
     }
-
-    /// Resets the count of outstanding requests to zero for every instance.
-    pub(crate) fn reset_outstanding(&mut self) {
-        self.outstanding.clear();
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::mechanisms::circuit_breaker::BreakerSpec;
 
     fn selections(balancer: &mut LoadBalancer, times: usize) -> Vec<u16> {
         (0..times).filter_map(|_| balancer.next(None)?.node()).collect()
@@ -208,6 +224,57 @@ mod tests {
         assert_eq!(balancer.next(None), None);
         assert!(balancer.join(Address::Node(6)));
         assert_eq!(balancer.next(Some(Address::Node(6))), Some(Address::Node(6)), "the only one");
+    }
+
+    const POLICIES: [Balancer; 3] =
+        [Balancer::RoundRobin, Balancer::Random, Balancer::LeastRequest];
+
+    /// Returns a breaker whose circuit is open for each instance whose bit is set in `open`.
+    fn breaker_with(open: u16) -> Breaker {
+        let mut breaker = Breaker::new(BreakerSpec { failures: 1, ..BreakerSpec::default() }, true);
+        for number in (1..=3).filter(|number| open & 1 << (number - 1) != 0) {
+            breaker.failed(Address::Node(number), Instant::ZERO);
+        }
+        breaker
+    }
+
+    #[test]
+    fn a_call_is_rejected_only_if_every_circuit_is_open() {
+        for policy in POLICIES {
+            for open in 0..8 {
+                for unhealthy in [0, 3] {
+                    let mut balancer =
+                        LoadBalancer::new(1, 3, Rate::ppm(500_000)).with_policy(policy, 3);
+                    for number in 1..=unhealthy {
+                        balancer.leave(Address::Node(number));
+                    }
+                    let mut breaker = breaker_with(open);
+                    for avoid in balancer.all().map(Some).chain([None]) {
+                        let selected = balancer.select(avoid, (&mut breaker, Instant::ZERO), |_| 0);
+                        assert_eq!(
+                            selected.is_ok(),
+                            open != 0b111,
+                            "{policy:?} {open:b} {avoid:?}"
+                        );
+                        let is_repeated = selected.is_ok_and(|permit| Some(permit.node) == avoid);
+                        assert!(!is_repeated || open.count_ones() == 2, "{policy:?} {open:b}");
+                    }
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn random_selection_spreads_the_share_of_an_open_circuit() {
+        let mut balancer = LoadBalancer::new(1, 3, Rate::NEVER).with_policy(Balancer::Random, 3);
+        let mut breaker = breaker_with(0b001);
+        let mut to_second = 0;
+        for turn in 0..600 {
+            let draw = |count| crate::sim::rng::mix(turn) % count;
+            let permit = balancer.select(None, (&mut breaker, Instant::ZERO), draw);
+            to_second += u32::from(permit.is_ok_and(|permit| permit.node == Address::Node(2)));
+        }
+        assert!((260..=340).contains(&to_second), "{to_second} of 600");
     }
 
     #[test]

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use super::register::EXTRA_SERIALS;
 #[doc(hidden)]
 pub use crate::compat::types::workloads_service_users::*;
-use crate::mechanisms::circuit_breaker::Breaker;
+use crate::mechanisms::circuit_breaker::{Breaker, Ending, Permit};
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
 use crate::sim::model::network::{TAIL_STEPS, tail};
@@ -68,12 +68,31 @@ struct OpenRequest {
     /// The failure to report if the current attempt's timer expires. `None` once the attempt has
     /// ended.
     timeout_failure: Option<CallFailure>,
+    /// The permit of the current attempt, if that was sent and has not ended.
+    permit: Option<Permit>,
     /// The deadline of the current call.
     deadline: Option<Instant>,
     /// The outcome to report if the request completes. It starts as `Outcome::Written`, which here
     /// means full success. It changes if a service's response is degraded or stale.
     outcome: Outcome,
     op: Op,
+}
+
+impl OpenRequest {
+    /// Ends the current attempt, and tells the balancer and the breaker. Returns `false` if it had
+    /// ended already, so that the request was waiting for a retry.
+    fn end_attempt(&mut self, service: &mut CalledService, ending: Ending, now: Instant) -> bool {
+        if let Some(permit) = self.permit.take() {
+            service.copies.finish(permit, ending, (&mut service.breaker, now));
+        } else if let Some(instance) = self.target {
+            service.breaker.record_late(instance, ending, now);
+        }
+        self.timeout_failure.take().is_some()
+    }
+
+    const fn awaits_retry(&self) -> bool {
+        self.timeout_failure.is_none()
+    }
 }
 
 /// A population of users, modelled as one client.
@@ -144,6 +163,7 @@ impl Users {
             target: None,
             sent_at: out.now(),
             timeout_failure: None,
+            permit: None,
             deadline: None,
             outcome: Outcome::Written,
             op,
@@ -196,8 +216,9 @@ impl Users {
                 .select(before, (&mut dependency.breaker, now), |count| out.draw(&(0..=count - 1)))
         };
         let timer = ClientTimer::Patience { serial };
+        request.permit = selected.ok();
         let to = match selected {
-            Ok(to) => to,
+            Ok(permit) => permit.node,
             Err(why) => {
                 request.timeout_failure = Some(why);
                 return out.arm(timer, NO_INSTANCE_DELAY..=NO_INSTANCE_DELAY);
@@ -226,6 +247,10 @@ impl Users {
         if request.attempt != call.attempt || request.target != Some(from) {
             return; // The request has already ended.
         }
+        // A late success still saves the retry, but an attempt fails only once.
+        if request.awaits_retry() && outcome.failure().is_some() && !out.has_rules_of_0_7 {
+            return;
+        }
         out.disarm(ClientTimer::Patience { serial: call.serial });
         if let Some(why) = outcome.failure() {
             return self.on_attempt_failed(call.serial, why, out);
@@ -233,10 +258,7 @@ impl Users {
         let took = out.now().since(request.sent_at);
         out.note(ClientReport::Saw(Sample { node: from, took, answered: true }));
         let dependency = &mut self.dependencies[request.next_service - 1];
-        dependency.breaker.succeeded(from);
-        if request.timeout_failure.take().is_some() {
-            dependency.copies.finish_request(from);
-        }
+        request.end_attempt(dependency, Ending::Succeeded, out.now());
         if outcome != Outcome::Written {
             request.outcome = outcome;
         }
@@ -250,14 +272,12 @@ impl Users {
         let Some(request) = self.open.get_mut(&serial) else { return };
         let dependency = &mut self.dependencies[request.next_service - 1];
         let service = dependency.copies.all().next().expect("a service has an instance");
-        if request.timeout_failure.take().is_some() {
+        if request.end_attempt(dependency, Ending::Failed, out.now()) {
             out.trace(CallEvent::Failed { service, instance: request.target, why });
-            request.target.inspect(|node| dependency.copies.finish_request(*node));
         }
         if let Some(node) = request.target {
             let took = out.now().since(request.sent_at);
             out.note(ClientReport::Saw(Sample { node, took, answered: false }));
-            dependency.breaker.failed(node, out.now());
         }
         let left = request.deadline.map(|deadline| deadline.since(out.now()));
         if let Some(wait) = dependency.retry.retry_delay(request.call_attempts, why, left) {
@@ -317,7 +337,8 @@ impl Client for Users {
         let within =
             self.dependencies.iter().map(|dependency| dependency.within).max().unwrap_or_default();
         out.note(ClientReport::Watches { probe: HEALTH_CHECK_NAME, within });
-        for dependency in &self.dependencies {
+        for dependency in &mut self.dependencies {
+            dependency.breaker.has_rules_of_0_7 = out.has_rules_of_0_7;
             // An instance is taken out of rotation if it sends no health report for `within`. Allow
             // twice that for its first report, which may come a whole check interval late.
             let first = Span(dependency.within.0 * 2);
@@ -348,7 +369,12 @@ impl Client for Users {
                 let why = self.open.get(&serial).and_then(|request| request.timeout_failure);
                 self.on_attempt_failed(serial, why.unwrap_or(CallFailure::Timeout), out);
             }
-            ClientEvent::Timeout(ClientTimer::Retry { serial }) => self.send_attempt(serial, out),
+            ClientEvent::Timeout(ClientTimer::Retry { serial }) => {
+                // A late response may have moved the request on to its next call.
+                if self.open.get(&serial).is_some_and(OpenRequest::awaits_retry) {
+                    self.send_attempt(serial, out);
+                }
+            }
             ClientEvent::Timeout(ClientTimer::Probe { serial }) => {
                 self.on_check_expired(Address::Node(serial as u16), out);
             }

@@ -41,7 +41,9 @@ impl Step<'_> {
     /// Makes the operators try their repair tools, by calling the services that those tools depend
     /// on.
     pub fn try_repair_tools(&mut self) {
-        self.start_internal_job(WorkOrigin::Repair);
+        if self.state.people.at_work {
+            self.start_internal_job(WorkOrigin::Repair);
+        }
     }
 
     /// Returns the dependency that gives the operators out-of-band access.
@@ -61,6 +63,10 @@ impl Step<'_> {
         if !mem::replace(&mut self.state.people.locked_out, true) {
             self.out.note(ProtocolEvent::Impaired { by: LOCKED_OUT });
         }
+        self.try_tools_later();
+    }
+
+    pub fn try_tools_later(&mut self) {
         let every = self.service.spec.check.every;
         self.out.arm(Timer::Tools, every..=every);
     }

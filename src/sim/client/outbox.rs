@@ -45,6 +45,8 @@ pub struct ClientOutbox {
     random_draws: u64,
     effects: Vec<ClientEffect>,
     call_events: Vec<CallEvent>,
+    /// Whether the run must behave as it did up to 0.7.0, to match its recording.
+    pub(crate) has_rules_of_0_7: bool,
 }
 
 impl ClientOutbox {
@@ -57,7 +59,13 @@ impl ClientOutbox {
             random_draws: 0,
             effects: Vec::new(),
             call_events: Vec::new(),
+            has_rules_of_0_7: false,
         }
+    }
+
+    /// Replaces the random number generator for later events.
+    pub(crate) fn reseed(&mut self, rng: KeyedRng) {
+        self.rng = rng;
     }
 
     /// Resets the outbox for handling the next event, keeping its allocation.

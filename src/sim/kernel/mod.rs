@@ -38,6 +38,7 @@ use super::model::failure_domains::Topology;
 use super::model::network::{Network, Overlays};
 use super::model::node_runtime_state::Node;
 use super::model::work_queue::Service;
+use super::protocol::outbox::RULES_AFTER_0_7;
 use super::rng::{Identity, KeyedRng, mix};
 use super::state_views::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
 use super::time::{Instant, Span};
@@ -177,6 +178,7 @@ impl Kernel {
             names: None,
             client_outbox: ClientOutbox::new(Instant::ZERO, rng, Identity(0)),
         };
+        kernel.client_outbox.has_rules_of_0_7 = !kernel.program.follows(RULES_AFTER_0_7);
         for k in 1..=kernel.node_count as u16 {
             kernel.start_node(Address::Node(k), Causes::new(), sink);
         }
@@ -212,6 +214,8 @@ impl Kernel {
             address: self.public_address(me),
             clock,
             monotonic,
+            true_time: self.now,
+            incarnation: self.nodes[me.index()].incarnation,
             identity,
             has_bug,
         }
@@ -393,7 +397,7 @@ impl Sim for Kernel {
     fn reseed(&mut self, salt: u64) {
         self.rng = KeyedRng::new(mix(self.rng.seed() ^ mix(salt)));
         self.program.reseed(self.rng);
-        self.client_outbox = ClientOutbox::new(Instant::ZERO, self.rng, Identity(0));
+        self.client_outbox.reseed(self.rng);
     }
 
     fn digest(&self) -> u64 {

@@ -34,6 +34,8 @@ pub struct Outbox<P: Protocol> {
     request: Option<(CallId, Op)>,
     now: Instant,
     monotonic: Instant,
+    true_time: Instant,
+    incarnation: u32,
     rng: KeyedRng,
     identity: Identity,
     random_draws: u64,
@@ -69,6 +71,8 @@ impl<P: Protocol> Outbox<P> {
             request: None,
             now,
             monotonic: now,
+            true_time: now,
+            incarnation: 0,
             rng,
             identity,
             random_draws: 0,
@@ -91,6 +95,8 @@ impl<P: Protocol> Outbox<P> {
     pub(crate) fn reset(&mut self, at: &StepContext, last_ticket: WriteId) {
         (self.me, self.request, self.reaction) = (at.address, None, None);
         (self.now, self.monotonic) = (at.clock, at.monotonic);
+        self.true_time = at.true_time;
+        self.incarnation = at.incarnation;
         (self.identity, self.random_draws) = (at.identity, 0);
         *self.clock_was_read.get_mut() = false;
         self.bug_activated = at.has_bug.then_some(false);
@@ -154,6 +160,17 @@ impl<P: Protocol> Outbox<P> {
     /// differences between readings are meaningful.
     pub fn monotonic(&self) -> Instant {
         self.monotonic
+    }
+
+    /// Returns the time that no clock fault affects. It is only for a model in which a time stands
+    /// for a duration, which a real system would send or measure without comparing clocks.
+    pub(crate) const fn true_time(&self) -> Instant {
+        self.true_time
+    }
+
+    /// Returns a number that grows with each crash of this node.
+    pub(crate) const fn incarnation(&self) -> u32 {
+        self.incarnation
     }
 
     /// Returns a deterministic random number in `range`, derived from the event being handled.

@@ -7,12 +7,11 @@
 
 use std::ops::RangeInclusive;
 
-use super::breaker::{Breaker, BreakerDecision};
-use super::endpoint_selection::{EJECTION, Rotation, next_node};
+use super::breaker::{Breaker, Ending, Permit};
+use super::endpoint_selection::{EJECTION, Rotation};
 use super::retry::{NoMore, Retry};
 use crate::mechanisms::rules::MATCHING_REPLIES;
 use crate::sim::client::DELETED;
-use crate::sim::client::breaker_state::Circuit;
 use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, Asks, CallId, Calls, Client, ClientEvent, ClientOutbox, ClientReport, ClientTimer,
@@ -20,6 +19,7 @@ use crate::sim::{
 };
 use crate::sim::{CallEvent, Decision, DecisionKind};
 
+mod circuits;
 mod health_reports;
 mod spec;
 #[cfg(test)]
@@ -67,6 +67,8 @@ struct OpenRequest {
     sent_at: Instant,
     /// Whether a response to the latest transmission is still expected.
     awaits_response: bool,
+    /// The breaker's permit for the latest transmission, until it has been returned.
+    permit: Option<Permit>,
 }
 
 /// A client that reads and writes registers (single-value keys) at a steady rate.
@@ -201,6 +203,7 @@ impl RegisterClient {
             target,
             sent_at,
             awaits_response: true,
+            permit: None,
         };
         self.open.insert(serial, open);
         self.send_attempt(call, out);
@@ -213,7 +216,7 @@ impl RegisterClient {
     fn send_attempt(&mut self, call: CallId, out: &mut ClientOutbox) {
         let Some(open) = self.open.get(&call.serial) else { return };
         let (wanted, tried) = (open.target, open.attempts_started);
-        let Some(to) = self.first_allowed_node(wanted, tried, call, out) else {
+        let Some(to) = self.acquire_permit(wanted, tried, call, out) else {
             out.note(ClientReport::Spared { call, by: "circuit breaker" });
             return self.attempt_failed(call.serial, out);
         };
@@ -228,37 +231,6 @@ impl RegisterClient {
             let serial = call.serial;
             out.arm(ClientTimer::Patience { serial }, self.timeout..=self.timeout);
         }
-    }
-
-    /// Returns the first node, starting at `wanted`, that the circuit breaker allows. An attempt
-    /// that is broadcast to all nodes bypasses the breaker.
-    fn first_allowed_node(
-        &mut self,
-        wanted: Address,
-        tried: u16,
-        call: CallId,
-        out: &mut ClientOutbox,
-    ) -> Option<Address> {
-        if self.is_broadcast(tried) {
-            return Some(wanted);
-        }
-        let mut to = wanted;
-        for _ in 0..self.node_count.max(1) {
-            let decision = self.breaker.asks(to, out.now());
-            if decision == BreakerDecision::Refuses {
-                to = next_node(to, self.node_count);
-                continue;
-            }
-            if to != wanted {
-                out.note(ClientReport::Avoided { call, node: wanted, by: "circuit breaker" });
-            }
-            if decision == BreakerDecision::Tries {
-                let node = self.breaker.circuit(to);
-                out.note(ClientReport::Circuit { call, node, state: Circuit::HalfOpen });
-            }
-            return Some(to);
-        }
-        None
     }
 
     /// Sends a request to node `to`, or to all nodes if the protocol requires it. Some protocols
@@ -314,20 +286,18 @@ impl RegisterClient {
         self.report_response(from, (call, outcome), out);
         let Some(tried) = self.open.get(&serial).map(|open| open.attempts_started) else { return };
         let one = !self.is_broadcast(tried);
-        let Some(open) = self.open.get_mut(&serial) else { return };
+        let Some(open) = self.open.get(&serial) else { return };
         if outcome == Outcome::Busy {
             // Fail the current attempt if it went only to this busy node. If the attempt went to
             // all nodes, keep waiting, because the others may still respond.
             if one && call.attempt == open.transmission && open.awaits_response {
-                self.record_breaker_failure(from, call, out);
+                self.report_to_breaker(from, call, Ending::Failed, out);
                 self.attempt_failed(serial, out);
             }
             return;
         }
-        if let Some(state) = self.breaker.succeeded(from) {
-            let node = self.breaker.circuit(from);
-            out.note(ClientReport::Circuit { call, node, state });
-        }
+        self.report_to_breaker(from, call, Ending::Succeeded, out);
+        let Some(open) = self.open.get_mut(&serial) else { return };
         let Outcome::Redirect(to) = outcome else {
             // Any response other than a redirect is the request's result. Accept it even if it
             // answers an earlier attempt, because that attempt took effect.
@@ -378,14 +348,6 @@ impl RegisterClient {
         out.arm(ClientTimer::Retry { serial }, wait);
     }
 
-    /// Reports a failed attempt at `node` to the circuit breaker.
-    fn record_breaker_failure(&mut self, node: Address, call: CallId, out: &mut ClientOutbox) {
-        if let Some(state) = self.breaker.failed(node, out.now()) {
-            let node = self.breaker.circuit(node);
-            out.note(ClientReport::Circuit { call, node, state });
-        }
-    }
-
     /// Reports a pending attempt that timed out to the monitors and the circuit breaker.
     fn report_timeout(&mut self, serial: u32, out: &mut ClientOutbox) {
         self.report_unresponsive_nodes(serial, out);
@@ -394,7 +356,7 @@ impl RegisterClient {
         };
         let call = CallId { client: self.me, serial, attempt: open.transmission };
         if !self.is_broadcast(open.attempts_started) {
-            self.record_breaker_failure(open.target, call, out);
+            self.report_to_breaker(open.target, call, Ending::Failed, out);
         }
         if self.call_policy.matching > 1 && !self.trusts_first {
             let kind = DecisionKind::TooFewReplies {
@@ -412,6 +374,7 @@ impl RegisterClient {
     }
 
     fn close(&mut self, serial: u32, out: &mut ClientOutbox) -> Option<OpenRequest> {
+        self.return_permit(serial, Ending::Abandoned, out);
         out.disarm(ClientTimer::Patience { serial });
         out.disarm(ClientTimer::Retry { serial });
         out.disarm(ClientTimer::Deadline { serial });
@@ -427,6 +390,7 @@ fn jittered_interval(gap: Span) -> RangeInclusive<Span> {
 
 impl Client for RegisterClient {
     fn boot(&mut self, out: &mut ClientOutbox) {
+        self.breaker.has_rules_of_0_7 = out.has_rules_of_0_7;
         let first = out.draw(&(1..=u64::from(self.node_count.max(1))));
         self.rotation.begin(Address::Node(first as u16));
         if let Some(gap) = self.mean_interval {

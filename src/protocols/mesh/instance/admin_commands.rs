@@ -73,7 +73,7 @@ impl Step<'_> {
             self.out.arm(Timer::Undo, confirm..=confirm);
         }
         if self.state.stopped {
-            self.drop_work();
+            self.abandon_work();
         }
     }
 
@@ -92,23 +92,13 @@ impl Step<'_> {
         }
     }
 
-    /// Returns whether this instance ignores `event` because it is stopped.
+    /// Returns whether this instance ignores `event` because it is stopped. No timer is ignored,
+    /// because a periodic one would never be armed again.
     pub fn ignores(&self, event: &Event<Mesh>) -> bool {
         let is_handled_while_stopped = matches!(
             event,
             Event::Deliver { msg: Message::Stop { .. } | Message::Start | Message::Well, .. }
-                | Event::Timeout(
-                    Timer::Beat
-                        | Timer::Silence { .. }
-                        | Timer::Renew
-                        | Timer::Undo
-                        | Timer::Liveness
-                        | Timer::Launch
-                        | Timer::Ready
-                        | Timer::PublishLoad
-                        | Timer::VisibilityTimeout(_)
-                        | Timer::Recovery(_)
-                )
+                | Event::Timeout(_)
         );
         self.state.stopped && !is_handled_while_stopped
     }

@@ -88,6 +88,10 @@ impl Step<'_> {
     /// standby instance replaces it.
     pub(super) fn scale(&mut self) {
         let Some(spec) = &self.service.spec.autoscale else { return };
+        // A stopped instance has not heard the others' loads.
+        if self.state.stopped {
+            return;
+        }
         let (state, now) = (&mut self.state.autoscaler, self.out.monotonic());
         let loads = mem::take(&mut state.loads);
         let busy = loads.values().map(|load| load.0).sum();

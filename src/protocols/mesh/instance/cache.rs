@@ -111,7 +111,7 @@ impl Step<'_> {
         let interval = Span(cache.fresh.0 / REVALIDATIONS_PER_TTL);
         self.arm(Timer::Renew, interval);
         let is_due = self.out.monotonic().since(self.state.kept.refreshed_at).0 * 2 >= interval.0;
-        if is_due && self.mesh.layout.refreshes_caches && self.state.is_serving() {
+        if is_due && self.mesh.layout.refreshes_caches {
             self.start_internal_job(WorkOrigin::CacheRevalidation);
         }
     }

@@ -2,7 +2,7 @@
 //! and optional dependencies.
 
 use super::Step;
-use super::state::{Attempt, Job, WorkOrigin};
+use super::state::{Attempt, WorkOrigin};
 use crate::protocols::mesh::Answer;
 use crate::sim::{Address, CallEvent, CallFailure};
 
@@ -17,7 +17,7 @@ impl Step<'_> {
                 let need = self.dependency_at(origin, next - 1).expect("the job is at this step");
                 return self.start_call(id, need, false);
             }
-            job.reuses_connection = false;
+            job.held_before_step = job.held_connections.len();
             if self.dependency_at(origin, next).is_none() {
                 return self.complete_job(id, Ok(answer));
             }
@@ -105,23 +105,5 @@ impl Step<'_> {
         };
         job.worst_status = job.worst_status.max(answer);
         self.advance_job(id);
-    }
-
-    /// Removes a request or internal task, cancels its outstanding calls, and releases its
-    /// connections.
-    pub(super) fn end_job(&mut self, id: u32) -> Option<Job> {
-        let job = self.state.jobs.remove(&id)?;
-        if job.calls_in_flight > 0 {
-            // Find this job's call attempts. Jobs and attempts share one ID counter, so all of them
-            // have IDs above the job's own `id`.
-            let own = self.state.attempts.range(id..).filter(|(_, attempt)| attempt.job == id);
-            // Cancel the newest attempt first. In the other order, a cancelled attempt would pass
-            // its connection to a newer one, which is about to be cancelled too.
-            for attempt in own.map(|(id, _)| *id).rev().collect::<Vec<_>>() {
-                self.cancel_attempt(attempt);
-            }
-        }
-        job.held_connections.iter().for_each(|need| self.release_connection(*need));
-        Some(job)
     }
 }

@@ -35,7 +35,7 @@ impl<'a> Step<'a> {
 
     /// Returns the field that holds the ID of the running readiness or liveness probe. The ID is
     /// temporary while the probe waits for a worker, and is then replaced by the probe's job ID.
-    fn running_probe(&mut self, probe: ProbeKind) -> &mut Option<u32> {
+    pub(super) fn running_probe(&mut self, probe: ProbeKind) -> &mut Option<u32> {
         match probe {
             ProbeKind::Readiness => &mut self.state.check,
             ProbeKind::Liveness => &mut self.state.liveness.probe,
@@ -47,12 +47,11 @@ impl<'a> Step<'a> {
         let spec = self.probe_spec(probe);
         let timer = if probe == ProbeKind::Readiness { Timer::Beat } else { Timer::Liveness };
         self.arm(timer, spec.interval);
-        // Fail the previous probe if it is still running. That failure can restart the process, so
-        // save the restart count first in order to detect this.
-        let restarts = self.state.liveness.restarts;
+        // Fail the previous probe if it is still running. That failure can restart the process.
+        let was_starting = self.state.phase == Phase::Starting;
         self.abort_probe(probe);
         if probe == ProbeKind::Liveness && self.state.phase == Phase::Starting {
-            if restarts == self.state.liveness.restarts {
+            if was_starting {
                 self.finish_probe(probe, Some(ProbeFailure::Starting));
             }
             return;
@@ -89,15 +88,13 @@ impl<'a> Step<'a> {
         self.advance_job(job);
     }
 
-    /// Fails the health probe in progress, if there is one. A dependency call that it has started
-    /// is not cancelled.
+    /// Fails the health probe in progress, if there is one.
     pub(super) fn abort_probe(&mut self, probe: ProbeKind) {
         let Some(id) = self.running_probe(probe).take() else { return };
-        if let Some(job) = self.state.jobs.remove(&id) {
-            job.held_connections.iter().for_each(|need| self.release_connection(*need));
-        }
         let call = self.state.attempts.range(id..).find(|(_, attempt)| attempt.job == id);
-        let why = call.map(|(_, it)| self.probe_call_failure(it.dependency, it.timeout_reason()));
+        let why =
+            call.map(|(_, call)| self.probe_call_failure(call.dependency, call.timeout_reason()));
+        self.end_probe_job(id);
         self.finish_probe(probe, Some(why.unwrap_or(ProbeFailure::NoWorker)));
     }
 

@@ -47,7 +47,7 @@ impl Step<'_> {
     }
 
     fn has_expired(&self, request: Request) -> bool {
-        request.deadline.is_some_and(|deadline| deadline <= self.out.now())
+        request.deadline.is_some_and(|deadline| deadline <= self.out.true_time())
     }
 
     /// Rejects the requests at the head of the queue whose deadlines have passed.
@@ -88,6 +88,9 @@ impl Step<'_> {
     /// Starts an internal task, such as a cache revalidation or a lease renewal. It does not occupy
     /// a worker.
     pub(in crate::protocols::mesh) fn start_internal_job(&mut self, origin: WorkOrigin) {
+        if !self.state.is_serving() {
+            return self.on_abandoned(origin);
+        }
         let job = self.create_job(origin.into());
         self.advance_job(job);
     }
@@ -140,7 +143,7 @@ impl Step<'_> {
             }
             WorkOrigin::Repair | WorkOrigin::OutOfBand => self.on_tools_result(answer.serves()),
             WorkOrigin::QueuedProbe(probe, ticket) => {
-                self.free_worker();
+                self.release_request(origin);
                 self.resume_probe(probe, ticket);
             }
             WorkOrigin::Instance(..) | WorkOrigin::IncomingProbe(..) | WorkOrigin::User(..) => {
@@ -148,15 +151,14 @@ impl Step<'_> {
                 if answer.serves() {
                     self.report_processed(origin);
                 }
-                self.free_connection(origin);
                 self.respond(origin, answer);
-                self.free_worker();
+                self.release_request(origin);
             }
         }
     }
 
     /// Releases a worker, and starts the next queued request on it.
-    fn free_worker(&mut self) {
+    pub(super) fn free_worker(&mut self) {
         self.state.busy -= 1;
         self.drop_expired();
         if self.state.busy < self.state.workers(self.service)

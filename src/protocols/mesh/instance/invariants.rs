@@ -41,7 +41,7 @@ fn first_broken_of_dependency(
     let attempts = || state.attempts.values().filter(|attempt| attempt.dependency == need);
     let held = state.jobs.values().flat_map(|job| &job.held_connections);
     let held = held.filter(|to| **to == need).count();
-    let connected = attempts().filter(|attempt| attempt.connected).count();
+    let connected = attempts().filter(|attempt| attempt.has_connection()).count();
     if held + connected != dependency.connections_in_use as usize {
         return Some("each connection in use has an attempt or a request");
     }

@@ -92,7 +92,7 @@ impl Step<'_> {
         self.report_event(InstanceEvent::Restarted(why));
         self.reset_connections();
         self.announce_leaving();
-        self.drop_work();
+        self.abandon_work();
         self.empty_cache();
         self.enter_starting_phase(backoff.min(BACKOFF_MAX));
     }
@@ -123,13 +123,5 @@ impl Step<'_> {
             self.out.send(*caller, Message::Leaving);
         }
         self.disconnect_from_dependencies();
-    }
-
-    /// Drops all active and queued work, and reports the end of any overload.
-    pub(super) fn drop_work(&mut self) {
-        if self.state.full {
-            self.out.note(ProtocolEvent::Relieved);
-        }
-        self.state.drop_work();
     }
 }

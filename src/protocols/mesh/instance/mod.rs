@@ -5,6 +5,7 @@ mod admin_commands;
 mod autoscaler;
 mod cache;
 mod call_order;
+mod cleanup;
 mod connection_limit;
 pub(super) mod durable_state;
 mod health_probes;
@@ -26,6 +27,12 @@ use super::resolved_graph::{Kind, ResolvedService};
 use super::{Mesh, Timer};
 use crate::sim::{Event, Outbox, ProbeKind, Span};
 
+/// Each process of an instance numbers its calls from another multiple of this, so that a response
+/// to the previous process cannot answer a new call.
+const IDS_PER_PROCESS: u32 = 10_000_000;
+/// Number of processes after which the numbers repeat. It leaves the last one room for a long run.
+const PROCESSES_MAX: u32 = 300;
+
 /// The context for handling one event.
 pub(super) struct Step<'a> {
     pub mesh: &'a Mesh,
@@ -39,6 +46,10 @@ impl<'a> Step<'a> {
     /// and has a full cache. After a restart, it goes through its start-up delay and has an empty
     /// cache.
     pub fn boot(&mut self, disk: Option<&DiskContents>) {
+        self.state.serial = self.out.incarnation() % PROCESSES_MAX * IDS_PER_PROCESS;
+        for dependency in &mut self.state.lines {
+            dependency.breaker.has_rules_of_0_7 = self.out.has_rules_of_0_7();
+        }
         let (check, is_restart) = (&self.service.spec.check, self.out.monotonic().0 > 0);
         if !self.service.callers.is_empty() || self.service.spec.repairs.is_some() {
             self.out.arm(Timer::Beat, Span::ZERO..=check.every);

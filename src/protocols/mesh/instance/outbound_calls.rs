@@ -2,7 +2,8 @@
 //! by health check.
 
 use super::Step;
-use super::state::{Attempt, WorkOrigin};
+use super::cleanup::AttemptEnd;
+use super::state::{Attempt, Stage, WorkOrigin};
 use crate::protocols::mesh::{Answer, Kind, Message, Timer};
 use crate::sim::{Address, CallEvent, CallFailure, ProtocolEvent, Span};
 
@@ -20,12 +21,12 @@ impl Step<'_> {
         let settings = self.service.need(dependency);
         let Some(caller) = self.state.jobs.get_mut(&job) else { return };
         caller.calls_in_flight += 1;
-        let own = settings.deadline.map(|allowed| self.out.now() + allowed);
+        let own = settings.deadline.map(|allowed| self.out.true_time() + allowed);
         let first = Attempt {
             job,
             dependency,
             number: 1,
-            connected: false,
+            stage: Stage::Waiting,
             target: None,
             expiry_failure: CallFailure::Timeout,
             deadline: [own, caller.request.deadline].into_iter().flatten().min(),
@@ -34,8 +35,7 @@ impl Step<'_> {
         };
         // If the job still holds a connection from its previous call to this dependency, reuse it.
         // To do so, return it to the pool, from which `start_attempt` below takes it again.
-        if settings.hold_connection && std::mem::take(&mut caller.reuses_connection) {
-            caller.held_connections.pop();
+        if caller.take_held_connection(dependency) {
             self.state.lines[dependency].connections_in_use -= 1;
         }
         self.state.lines[dependency].retry.called();
@@ -53,7 +53,16 @@ impl Step<'_> {
         if self.state.lines[attempt.dependency].connections_in_use < pool {
             return self.connect(id);
         }
-        self.state.lines[attempt.dependency].waiting.push_back(id);
+        // A breaker is there to fail fast, so a call that it rejects does not wait for the pool.
+        let dependency = &mut self.state.lines[attempt.dependency];
+        if dependency.balancer.are_all_refused(&dependency.breaker, self.out.monotonic())
+            && !self.out.has_rules_of_0_7()
+        {
+            let stage = Stage::Rejected { has_connection: false };
+            self.state.attempts.insert(id, Attempt { stage, target: None, ..attempt });
+            return self.start_timer(id, FAIL_FAST_DELAY, CallFailure::BreakerOpen);
+        }
+        dependency.waiting.push_back(id);
         if !std::mem::replace(&mut self.state.full, true) {
             let waiting = self.state.lines[attempt.dependency].waiting.len() as u64;
             self.out.note(ProtocolEvent::Taken { connections: u64::from(pool), waiting });
@@ -84,7 +93,7 @@ impl Step<'_> {
     }
 
     fn time_left(&self, attempt: Attempt) -> Option<Span> {
-        attempt.deadline.map(|deadline| deadline.since(self.out.now()))
+        attempt.deadline.map(|deadline| deadline.since(self.out.true_time()))
     }
 
     /// Arms the timer that fails call attempt `id` with the error `why` after `timeout`. If the
@@ -97,7 +106,7 @@ impl Step<'_> {
     }
 
     /// Takes a connection and sends the attempt to an available instance.
-    fn connect(&mut self, id: u32) {
+    pub(super) fn connect(&mut self, id: u32) {
         let Some(mut attempt) = self.state.attempts.get(&id).copied() else { return };
         let (has_time, now) = (self.time_left(attempt) != Some(Span::ZERO), self.out.monotonic());
         let dependency = &mut self.state.lines[attempt.dependency];
@@ -108,11 +117,11 @@ impl Step<'_> {
         } else {
             Err(CallFailure::Deadline)
         };
-        (attempt.connected, attempt.target) = (true, selected.ok());
-
+        attempt.stage = selected.map_or(Stage::Rejected { has_connection: true }, Stage::Sent);
+        attempt.target = attempt.sent_to();
         self.state.attempts.insert(id, attempt);
         let to = match selected {
-            Ok(to) => to,
+            Ok(permit) => permit.node,
             Err(why) => return self.start_timer(id, FAIL_FAST_DELAY, why),
         };
         self.out.send(to, self.attempt_message(id, attempt));
@@ -148,8 +157,8 @@ impl Step<'_> {
         }
         // The deadline sent to the callee is the call's deadline or the end of this attempt's
         // timeout, whichever is earlier. The caller would ignore any later response.
-        let deadline =
-            attempt.deadline.map(|it| it.min(self.out.now() + self.attempt_timeout(attempt)));
+        let times_out_at = self.out.true_time() + self.attempt_timeout(attempt);
+        let deadline = attempt.deadline.map(|deadline| deadline.min(times_out_at));
         let is_counted = self.service.need(attempt.dependency).max_depth.is_some();
         let kind = request.origin.kind();
         match (deadline, request.depth.saturating_add(is_counted.into())) {
@@ -170,7 +179,7 @@ impl Step<'_> {
         }
         let hedge = self.next_id();
         self.state.attempts.insert(id, Attempt { hedge_partner: Some(hedge), ..slow });
-        let second = Attempt { hedge_partner: Some(id), connected: false, ..slow };
+        let second = Attempt { hedge_partner: Some(id), stage: Stage::Waiting, ..slow };
         self.state.attempts.insert(hedge, second);
         self.out.trace(CallEvent::Hedged {
             service: Address::Node(self.callee(slow.dependency).first),
@@ -178,85 +187,29 @@ impl Step<'_> {
         self.start_attempt(hedge);
     }
 
-    /// Removes call attempt `id`. If it was sent, the load balancer stops counting it as in flight.
-    /// If it was waiting for a connection, it leaves the waiting queue.
-    fn remove_attempt(&mut self, id: u32) -> Option<Attempt> {
-        let attempt = self.state.attempts.remove(&id)?;
-        let dependency = &mut self.state.lines[attempt.dependency];
-        match attempt.sent_to() {
-            Some(instance) => dependency.balancer.finish_request(instance),
-            None if attempt.connected => {}
-            None => dependency.waiting.retain(|waiting| *waiting != id),
-        }
-        if self.service.need(attempt.dependency).hedge.is_some() {
-            self.out.disarm(Timer::Hedge(id));
-        }
-        Some(attempt)
-    }
-
     /// Handles a response. It is ignored if the attempt has already ended.
     pub(super) fn on_response(&mut self, from: Address, id: u32, with: Answer) {
-        // Ignore the response unless attempt `id` exists and has been sent. Attempt IDs are reused
-        // after a restart, so a late response can match an attempt that is still unsent.
-        if self.state.attempts.get(&id).is_none_or(|attempt| !attempt.connected) {
+        if self.state.attempts.get(&id).is_none_or(|attempt| attempt.sent_to() != Some(from)) {
             return;
         }
-        let attempt = self.remove_attempt(id).expect("it was there just now");
-        self.out.disarm(Timer::Reply(id));
-        let holds = self.service.need(attempt.dependency).hold_connection && with.serves();
-        match self.state.jobs.get_mut(&attempt.job).filter(|_| holds) {
-            Some(job) => {
-                job.held_connections.push(attempt.dependency);
-                job.reuses_connection = true;
-            }
-            None => self.release_connection(attempt.dependency),
-        }
-        let breaker = &mut self.state.lines[attempt.dependency].breaker;
+        let end = if with.serves() { AttemptEnd::Served } else { AttemptEnd::Error };
+        let attempt = self.end_attempt(id, end).expect("it was there just now");
         if let Some(why) = with.failure() {
-            breaker.failed(from, self.out.monotonic());
             self.on_attempt_failed(attempt, why);
         } else {
-            breaker.succeeded(from);
-            attempt.hedge_partner.inspect(|other| self.cancel_attempt(*other));
+            if let Some(partner) = attempt.hedge_partner {
+                self.end_attempt(partner, AttemptEnd::Cancelled);
+            }
             self.on_call_finished(attempt, Ok(with));
         }
         self.end_overload();
     }
 
-    /// Handles the timeout of call attempt `id`: frees its connection, then retries or fails the
-    /// call.
+    /// Handles the timeout of call attempt `id`: retries or fails the call.
     pub(super) fn on_attempt_timeout(&mut self, id: u32) {
-        let Some(attempt) = self.remove_attempt(id) else { return };
-        if attempt.connected {
-            self.release_connection(attempt.dependency);
-        }
-        if let Some(instance) = attempt.sent_to() {
-            self.state.lines[attempt.dependency].breaker.failed(instance, self.out.monotonic());
-        }
+        let Some(attempt) = self.end_attempt(id, AttemptEnd::TimedOut) else { return };
         self.on_attempt_failed(attempt, attempt.timeout_reason());
         self.end_overload();
-    }
-
-    /// Abandons a call attempt whose response is no longer needed, without notifying the callee.
-    pub(super) fn cancel_attempt(&mut self, id: u32) {
-        let Some(attempt) = self.remove_attempt(id) else { return };
-        self.out.disarm(Timer::Reply(id));
-        self.out.disarm(Timer::Again(id));
-        if let Some(instance) = attempt.sent_to() {
-            self.state.lines[attempt.dependency].breaker.record_cancellation(instance);
-        }
-        if attempt.connected {
-            self.release_connection(attempt.dependency);
-        }
-    }
-
-    /// Releases a connection and passes it to the next waiting attempt.
-    pub(super) fn release_connection(&mut self, need: usize) {
-        let dependency = &mut self.state.lines[need];
-        dependency.connections_in_use -= 1;
-        if let Some(next) = dependency.waiting.pop_front() {
-            self.connect(next);
-        }
     }
 
     /// Handles a failed call attempt: schedules a retry, or else fails the call. Calls made by
@@ -268,10 +221,15 @@ impl Step<'_> {
             attempt.hedge_partner.is_some_and(|other| self.state.attempts.contains_key(&other));
         let Some(origin) = self.attempt_origin(attempt).filter(|_| !twin_is_open) else { return };
         let left = self.time_left(attempt);
-        match self.state.lines[attempt.dependency].retry.retry_delay(attempt.number, why, left) {
+        let retry = &mut self.state.lines[attempt.dependency].retry;
+        // Up to 0.7.0, an internal task spent the budget on a retry that it did not make.
+        let is_charged = origin.is_request() || self.out.has_rules_of_0_7();
+        let delay = if is_charged { retry.retry_delay(attempt.number, why, left) } else { None };
+        match delay {
             Some(delay) if origin.is_request() => {
                 let (id, number) = (self.next_id(), attempt.number + 1);
-                let next = Attempt { number, connected: false, hedge_partner: None, ..attempt };
+                let next =
+                    Attempt { number, stage: Stage::Waiting, hedge_partner: None, ..attempt };
                 self.state.attempts.insert(id, next);
                 self.out.arm(Timer::Again(id), delay);
             }

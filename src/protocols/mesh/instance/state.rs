@@ -9,7 +9,7 @@ use super::lifecycle::Liveness;
 use super::long_outage::Recovery;
 use super::message_queue::Backlog;
 use super::readiness::Readiness;
-use crate::mechanisms::circuit_breaker::Breaker;
+use crate::mechanisms::circuit_breaker::{Breaker, Permit};
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
 use crate::protocols::mesh::human_operators::People;
@@ -124,9 +124,9 @@ pub struct Job {
     /// The connections that the job keeps until its request ends, because of the `hold_connection`
     /// setting. Each entry is the index of the dependency that the connection goes to.
     pub held_connections: Vec<usize>,
-    /// Whether the job's next call reuses the connection of its previous call (the last entry in
-    /// `held_connections`). This happens when both calls go to the same dependency.
-    pub reuses_connection: bool,
+    /// Number of `held_connections` that earlier steps of the call order took. A call reuses only a
+    /// connection of its own step.
+    pub held_before_step: usize,
 }
 
 impl Job {
@@ -139,8 +139,16 @@ impl Job {
             calls_in_flight: 0,
             worst_status,
             held_connections,
-            reuses_connection: false,
+            held_before_step: 0,
         }
+    }
+
+    /// Gives up a connection to `dependency` that the current step holds. Returns whether it had one.
+    pub fn take_held_connection(&mut self, dependency: usize) -> bool {
+        let of_step = &self.held_connections[self.held_before_step..];
+        let Some(place) = of_step.iter().position(|held| *held == dependency) else { return false };
+        self.held_connections.remove(self.held_before_step + place);
+        true
     }
 }
 
@@ -153,8 +161,7 @@ pub struct Attempt {
     pub dependency: usize,
     /// Number of this attempt within its call, starting at 1.
     pub number: u16,
-    /// Whether the attempt has a connection.
-    pub connected: bool,
+    pub(crate) stage: Stage,
     /// The instance that this attempt was sent to. A retry that has not been sent yet still holds
     /// the previous attempt's target.
     pub target: Option<Address>,
@@ -169,14 +176,36 @@ pub struct Attempt {
     pub hedge_partner: Option<u32>,
 }
 
+/// How far an attempt has got, and so what it must release when it ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Stage {
+    /// It waits for its retry delay, or for a connection.
+    Waiting,
+    /// It cannot be sent, and is about to fail.
+    Rejected {
+        has_connection: bool,
+    },
+    Sent(Permit),
+}
+
 impl Attempt {
-    pub fn sent_to(self) -> Option<Address> {
-        self.target.filter(|_| self.connected)
+    pub const fn has_connection(self) -> bool {
+        matches!(self.stage, Stage::Sent(_) | Stage::Rejected { has_connection: true })
+    }
+
+    pub const fn sent_to(self) -> Option<Address> {
+        match self.stage {
+            Stage::Sent(permit) => Some(permit.node),
+            Stage::Waiting | Stage::Rejected { .. } => None,
+        }
     }
 
     /// Returns the failure to report if this call attempt times out in its current state.
     pub const fn timeout_reason(self) -> CallFailure {
-        if self.connected { self.expiry_failure } else { CallFailure::PoolTimeout }
+        match self.stage {
+            Stage::Waiting => CallFailure::PoolTimeout,
+            Stage::Rejected { .. } | Stage::Sent(_) => self.expiry_failure,
+        }
     }
 }
 
@@ -294,20 +323,5 @@ impl State {
 
     pub(crate) fn workers(&self, part: &ResolvedService) -> u32 {
         self.recovery.workers.unwrap_or(part.spec.workers)
-    }
-
-    /// Drops all active and queued work.
-    pub fn drop_work(&mut self) {
-        (self.busy, self.full, self.check) = (0, false, None);
-        self.liveness.probe = None;
-        self.connections.close_all();
-        self.queue.clear();
-        self.jobs.clear();
-        self.attempts.clear();
-        for line in &mut self.lines {
-            line.connections_in_use = 0;
-            line.waiting.clear();
-            line.balancer.reset_outstanding();
-        }
     }
 }

@@ -79,6 +79,8 @@ pub(crate) struct StepContext {
     pub address: Address,
     pub clock: Instant,
     pub monotonic: Instant,
+    pub true_time: Instant,
+    pub incarnation: u32,
     pub identity: Identity,
     pub has_bug: bool,
 }

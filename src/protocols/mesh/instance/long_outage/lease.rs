@@ -6,7 +6,6 @@
 use super::RecoveryTimer::{Expiry, Renewal};
 use crate::protocols::mesh::Timer;
 use crate::protocols::mesh::instance::Step;
-use crate::protocols::mesh::instance::state::WorkOrigin;
 use crate::sim::Span;
 use crate::sim::event_and_timer_text::NO_LEASE;
 
@@ -38,14 +37,6 @@ impl Step<'_> {
     pub(super) fn suspend_lease(&mut self) {
         self.out.disarm(Timer::Recovery(Renewal));
         self.out.disarm(Timer::Recovery(Expiry));
-    }
-
-    pub(super) fn renew_lease(&mut self) {
-        if self.state.is_serving() {
-            self.start_internal_job(WorkOrigin::LeaseRenewal);
-        } else {
-            self.on_renewal(false);
-        }
     }
 
     pub(in crate::protocols::mesh::instance) fn on_renewal(&mut self, is_granted: bool) {

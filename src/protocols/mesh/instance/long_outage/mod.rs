@@ -7,6 +7,7 @@ mod replica_failover;
 mod staged_updates;
 
 use super::Step;
+use super::state::WorkOrigin;
 use crate::protocols::mesh::Answer;
 use crate::sim::event_and_timer_text::{CRASH_LOOP, DEMOTED, LAGGING, NO_LEASE, PAUSED};
 use crate::sim::{Address, Instant, MessageClass, MessageKind, MessageSummary, ProtocolEvent};
@@ -165,7 +166,7 @@ impl Step<'_> {
         match timer {
             RecoveryTimer::Action => self.send_due_action(),
             RecoveryTimer::Restored => self.finish_restore(),
-            RecoveryTimer::Renewal => self.renew_lease(),
+            RecoveryTimer::Renewal => self.start_internal_job(WorkOrigin::LeaseRenewal),
             RecoveryTimer::Expiry => _ = self.set_impaired(NO_LEASE, true),
             RecoveryTimer::Replicate => self.replicate(),
             RecoveryTimer::Failover => self.fail_over(),

@@ -76,7 +76,7 @@ impl Step<'_> {
         }
         self.set_impaired(CRASH_LOOP, true);
         self.reset_connections();
-        self.drop_work();
+        self.abandon_work();
         self.out.save(DiskWrite::BadUpdate(true));
     }
 
