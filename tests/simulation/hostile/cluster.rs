@@ -52,6 +52,8 @@ pub struct Cluster {
     pub triggers: Vec<&'static str>,
     /// Whether a fault may target `Leader`.
     pub has_leader: bool,
+    /// Whether every request succeeds even if the network keeps losing some messages.
+    pub bears_lasting_loss: bool,
     /// The nodes that may suffer benign faults.
     pub victims: Vec<u64>,
     pub byzantine: Vec<u64>,
@@ -89,6 +91,7 @@ impl Cluster {
             kinds: Kind::ALL.to_vec(),
             triggers: vec!["Returns"],
             has_leader: false,
+            bears_lasting_loss: true,
             victims: (1..=nodes).collect(),
             byzantine: Vec::new(),
             are_byzantine_from_start: false,

@@ -20,7 +20,8 @@ pub fn vary(cluster: &mut Cluster, dice: &mut Dice) {
     // lock, and no request of that time may fail. Under lasting loss, one in thousands uses up its
     // attempts by chance.
     let is_long = has_queues || cluster.service == Service::MayAbort;
-    if dice.percent(15) && tolerates_all && cluster.has_leader && !is_long {
+    let bears_loss = cluster.bears_lasting_loss && tolerates_all && cluster.has_leader && !is_long;
+    if dice.percent(15) && bears_loss {
         cluster.vary(Section::Network, format!("loss: {}", dice.pick(&[0.01, 0.05])));
     }
 }

@@ -19,6 +19,9 @@ use crate::mechanisms::circuit_breaker::Ending;
 use crate::protocols::mesh::Timer;
 use crate::sim::{ProbeKind, ProtocolEvent};
 
+/// An ID that no job has.
+const NO_JOB: u32 = 0;
+
 /// Why an attempt ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AttemptEnd {
@@ -45,6 +48,22 @@ impl Step<'_> {
             self.end_use_of_pool(id, attempt, end);
         }
         Some(attempt)
+    }
+
+    /// Ends an attempt whose response its job no longer needs.
+    ///
+    /// A breaker's trial runs on without the job. The half-open circuit rejects the job's parallel
+    /// calls, so it would otherwise have every trial cancelled, and never close.
+    pub(super) fn cancel_attempt(&mut self, id: u32) {
+        let Some(attempt) = self.state.attempts.get_mut(&id) else { return };
+        let is_trial = matches!(attempt.stage, Stage::Sent(permit) if permit.is_trial);
+        if is_trial && !self.out.has_rules_of_0_7() {
+            attempt.job = NO_JOB;
+            attempt.hedge_partner = None;
+            self.out.disarm(Timer::Hedge(id));
+        } else {
+            self.end_attempt(id, AttemptEnd::Cancelled);
+        }
     }
 
     fn disarm_attempt(&mut self, id: u32, attempt: Attempt, end: AttemptEnd) {
@@ -104,7 +123,7 @@ impl Step<'_> {
             // Cancel the newest attempt first. In the other order, a cancelled attempt would pass
             // its connection to a newer one, which is about to be cancelled too.
             for attempt in own.map(|(id, _)| *id).rev().collect::<Vec<_>>() {
-                self.end_attempt(attempt, AttemptEnd::Cancelled);
+                self.cancel_attempt(attempt);
             }
         }
         self.remove_job(id)

@@ -198,7 +198,7 @@ impl Step<'_> {
             self.on_attempt_failed(attempt, why);
         } else {
             if let Some(partner) = attempt.hedge_partner {
-                self.end_attempt(partner, AttemptEnd::Cancelled);
+                self.cancel_attempt(partner);
             }
             self.on_call_finished(attempt, Ok(with));
         }

@@ -4,11 +4,12 @@ use crate::hostile::cluster::{Cluster, Section, Service};
 use crate::hostile::dice::Dice;
 use crate::hostile::faults::Kind;
 
-/// No node is lost, because a budget or a breaker may then rightly refuse a retry.
+/// No node is lost, and no loss lasts, because a budget or a breaker may then rightly refuse a retry.
 pub fn client_mechanisms(dice: &mut Dice) -> Cluster {
     let protocol = dice.pick(&["Raft", "Raft", "TwoPhaseCommit", "MultiPaxos", "Pbft"]);
     let mut cluster = Cluster::new(protocol, if protocol == "Pbft" { 4 } else { 3 }, dice);
     cluster.has_leader = true;
+    cluster.bears_lasting_loss = false;
     cluster.add_clients(&[200], dice);
     cluster.vary_duplicates_and_disk(dice);
     cluster.vary_routing(dice);
@@ -21,7 +22,8 @@ pub fn client_mechanisms(dice: &mut Dice) -> Cluster {
         _ => {}
     }
     let mut mechanisms = vec!["Retry", "Idempotency", "CircuitBreaker"];
-    if dice.percent(30) {
+    // PBFT's clients rely on their retries, which go to every node.
+    if dice.percent(30) && protocol != "Pbft" {
         mechanisms.push("RetryBudget");
     }
     if dice.percent(30) {

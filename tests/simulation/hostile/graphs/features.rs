@@ -177,10 +177,11 @@ impl Features<'_> {
             .require(place, format!("timeout: \"{timeout}ms\", per_request: {}", call.per_request));
         if call.attempts > 1 {
             self.case.vary(place, format!("attempts: {}", call.attempts));
-            self.maybe(
-                place,
-                &["retry_delay: \"200ms\", backoff: false", "max_retry_delay: \"30ms\""],
-            );
+            // Every call to a demoted primary uses all its attempts, which must fit the timeouts.
+            if !self.shape.has(REPLICA) {
+                let delays = ["retry_delay: \"200ms\", backoff: false", "max_retry_delay: \"30ms\""];
+                self.maybe(place, &delays);
+            }
             self.maybe(place, &["retry_on: [Timeout, Refused]", "retry_on: [Error, Overloaded]"]);
             self.maybe(place, &["retry_budget: 0.2"]);
         }
