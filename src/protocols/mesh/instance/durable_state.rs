@@ -1,8 +1,9 @@
-//! A service instance's durable state: its queued messages, and whether it has stored an update
-//! that crashes it.
+//! A service instance's durable state: its queued messages, its role in replication and in a
+//! rollout, and whether it has stored an update that crashes it.
 
 use std::collections::BTreeMap;
 
+use super::long_outage::StoredRole;
 use super::message_queue::QueuedMessage;
 
 /// A write to an instance's disk.
@@ -16,6 +17,8 @@ pub enum DiskWrite {
     /// Records whether the disk holds a faulty software update, which crashes the instance at every
     /// start.
     BadUpdate(bool),
+    /// Records a promotion, a demotion, or that a release was published or withdrawn.
+    Role(StoredRole),
 }
 
 /// The contents of an instance's disk.
@@ -23,6 +26,7 @@ pub enum DiskWrite {
 pub struct DiskContents {
     pub(super) messages: BTreeMap<u64, QueuedMessage>,
     pub(super) has_bad_update: bool,
+    pub(super) role: StoredRole,
 }
 
 impl DiskContents {
@@ -31,6 +35,7 @@ impl DiskContents {
             DiskWrite::Add(message) => _ = self.messages.insert(message.id, message),
             DiskWrite::Remove(id) => _ = self.messages.remove(&id),
             DiskWrite::BadUpdate(is_stored) => self.has_bad_update = is_stored,
+            DiskWrite::Role(role) => self.role = role,
         }
     }
 }

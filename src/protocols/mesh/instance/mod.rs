@@ -54,8 +54,8 @@ impl<'a> Step<'a> {
         if !self.service.callers.is_empty() || self.service.spec.repairs.is_some() {
             self.out.arm(Timer::Beat, Span::ZERO..=check.every);
         }
-        if let Some(order) = self.service.spec.command.as_ref().filter(|_| !is_restart) {
-            self.out.arm(Timer::Order, order.at..=order.at);
+        if let Some(order) = &self.service.spec.command {
+            self.arm_unless_past(Timer::Order, order.at);
         }
         for need in 0..self.service.needs.len() {
             let callee = self.callee(need);
@@ -68,7 +68,7 @@ impl<'a> Step<'a> {
         self.boot_autoscaler();
         self.boot_process(is_restart);
         self.recover_messages(disk);
-        self.boot_recovery(is_restart, disk.is_some_and(|disk| disk.has_bad_update));
+        self.boot_recovery(is_restart, disk);
     }
 
     #[expect(clippy::needless_pass_by_value, reason = "the step consumes its event")]
@@ -156,6 +156,13 @@ impl<'a> Step<'a> {
             0 => false,
             1_000_000.. => true,
             _ => self.out.draw(&(1..=1_000_000)) <= ppm,
+        }
+    }
+
+    /// Arms a timer for a time since the start of the run, unless the instance was down then.
+    fn arm_unless_past(&mut self, timer: Timer, at: Span) {
+        if let Some(wait) = at.0.checked_sub(self.out.monotonic().0) {
+            self.arm(timer, Span(wait));
         }
     }
 

@@ -7,9 +7,10 @@ mod replica_failover;
 mod staged_updates;
 
 use super::Step;
+use super::durable_state::{DiskContents, DiskWrite};
 use super::state::WorkOrigin;
 use crate::protocols::mesh::Answer;
-use crate::sim::event_and_timer_text::{CRASH_LOOP, DEMOTED, LAGGING, NO_LEASE, PAUSED};
+use crate::sim::event_and_timer_text::{CRASH_LOOP, DEMOTED, DIVERGED, LAGGING, NO_LEASE, PAUSED};
 use crate::sim::{Address, Instant, MessageClass, MessageKind, MessageSummary, ProtocolEvent};
 
 /// A message for replication, an update rollout or an operator's action.
@@ -121,11 +122,28 @@ pub(crate) struct Recovery {
     /// Number of consecutive failed lease renewals.
     failed_renewals: u32,
     response: operator_actions::IncidentResponse,
+    received_actions: operator_actions::ReceivedActions,
     replication: replica_failover::Replication,
     rollout: staged_updates::Rollout,
 }
 
+/// The decisions that an instance keeps on disk, because nobody would repeat them after a restart.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct StoredRole {
+    failover: replica_failover::FailoverState,
+    has_diverged: bool,
+    release: staged_updates::ReleaseState,
+}
+
 impl Recovery {
+    fn role(&self) -> StoredRole {
+        StoredRole {
+            failover: self.replication.failover,
+            has_diverged: self.has_impairment(DIVERGED),
+            release: self.rollout.release,
+        }
+    }
+
     fn has_impairment(&self, impairment: &'static str) -> bool {
         self.impairments.contains(&impairment)
     }
@@ -140,15 +158,26 @@ impl Recovery {
 }
 
 impl Step<'_> {
-    pub(super) fn boot_recovery(&mut self, is_restart: bool, has_bad_update: bool) {
-        self.set_impaired(CRASH_LOOP, has_bad_update);
+    pub(super) fn boot_recovery(&mut self, is_restart: bool, disk: Option<&DiskContents>) {
+        let role = disk.map(|disk| disk.role).unwrap_or_default();
+        self.set_impaired(CRASH_LOOP, disk.is_some_and(|disk| disk.has_bad_update));
         self.schedule_action();
         self.boot_lease(is_restart);
-        self.boot_replication();
-        self.boot_updates(is_restart);
+        self.boot_replication(role.failover);
+        self.set_impaired(DIVERGED, role.has_diverged);
+        self.boot_updates(role.release);
+    }
+
+    /// Writes the instance's role to disk if it has changed. Up to 0.7.0, it was only in memory.
+    fn store_role(&mut self, before: StoredRole) {
+        let role = self.state.recovery.role();
+        if role != before && !self.out.has_rules_of_0_7() {
+            self.out.save(DiskWrite::Role(role));
+        }
     }
 
     pub(super) fn on_control(&mut self, from: Address, message: Control) {
+        let before = self.state.recovery.role();
         match message {
             Control::Action(index) => self.perform_action(from, index),
             _ if self.state.recovery.is_in_crash_loop() => {}
@@ -160,9 +189,11 @@ impl Step<'_> {
             Control::Update => self.load_update(from),
             Control::Loaded => self.on_loaded(from),
         }
+        self.store_role(before);
     }
 
     pub(super) fn on_recovery_timer(&mut self, timer: RecoveryTimer) {
+        let before = self.state.recovery.role();
         match timer {
             RecoveryTimer::Action => self.send_due_action(),
             RecoveryTimer::Restored => self.finish_restore(),
@@ -173,6 +204,7 @@ impl Step<'_> {
             RecoveryTimer::Release => self.publish_update(),
             RecoveryTimer::Poll => self.poll_for_update(),
         }
+        self.store_role(before);
     }
 
     /// Returns the error that this instance gives to every request while it is in a crash loop, is

@@ -3,6 +3,8 @@
 //! Each action runs once its time has come and the operators have noticed an outage. In a run
 //! without an outage, no action runs.
 
+use std::collections::BTreeSet;
+
 use super::{Control, RecoveryTimer};
 use crate::protocols::mesh::instance::Step;
 use crate::protocols::mesh::{Action, ActionSpec, DiskWrite, Message, Timer};
@@ -15,6 +17,18 @@ pub(super) struct IncidentResponse {
     has_noticed: bool,
     /// Index of the next action in the operators' `actions` list.
     next: u8,
+}
+
+/// The actions that an instance has received, each as its team and its index.
+pub(super) type ReceivedActions = BTreeSet<(Address, u8)>;
+
+/// Returns whether `later` sets what `earlier` sets.
+const fn overrides(later: Action, earlier: Action) -> bool {
+    matches!(
+        (later, earlier),
+        (Action::Pause | Action::Resume, Action::Pause | Action::Resume)
+            | (Action::Workers(_), Action::Workers(_))
+    )
 }
 
 impl<'a> Step<'a> {
@@ -55,10 +69,16 @@ impl<'a> Step<'a> {
     }
 
     pub(super) fn perform_action(&mut self, operators: Address, index: u8) {
-        let repairs = self.mesh.layout.of(operators).and_then(|team| team.spec.repairs.as_ref());
-        let Some(action) = repairs.and_then(|it| it.actions.get(usize::from(index))) else {
+        let team = self.mesh.layout.of(operators).and_then(|team| team.spec.repairs.as_ref());
+        let Some(actions) = team.map(|team| &team.actions) else { return };
+        let action = &actions[usize::from(index)];
+        // The network can reorder actions, and a late `Pause` would then never end.
+        let received = &mut self.state.recovery.received_actions;
+        received.insert((operators, index));
+        let mut later = received.range((operators, index + 1)..=(operators, u8::MAX));
+        if later.any(|(_, other)| overrides(actions[usize::from(*other)].does, action.does)) {
             return;
-        };
+        }
         match action.does {
             Action::Pause => {
                 self.set_impaired(PAUSED, true);

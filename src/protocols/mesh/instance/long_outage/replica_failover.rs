@@ -20,6 +20,11 @@ pub(super) struct Replication {
     as_of: Instant,
     /// When this replica last applied entries from the primary's log.
     applied_at: Instant,
+    pub failover: FailoverState,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct FailoverState {
     /// For a promoted replica, the length of its log when it was promoted.
     promoted_log_length: Option<u32>,
     /// For a demoted primary, the instance that replaced it.
@@ -30,8 +35,8 @@ pub(super) struct Replication {
 impl Step<'_> {
     fn is_primary(&self) -> bool {
         let state = &self.state.recovery.replication;
-        state.promoted_log_length.is_some()
-            || self.service.spec.replica_of.is_none() && state.successor.is_none()
+        state.failover.promoted_log_length.is_some()
+            || self.service.spec.replica_of.is_none() && state.failover.successor.is_none()
     }
 
     pub(in crate::protocols::mesh::instance) fn count_write(&mut self) {
@@ -39,16 +44,28 @@ impl Step<'_> {
         self.state.recovery.replication.writes = writes.saturating_add(self.is_primary().into());
     }
 
-    pub(super) fn boot_replication(&mut self) {
+    pub(super) fn boot_replication(&mut self, stored: FailoverState) {
+        let now = self.out.true_time();
+        let writes = stored.promoted_log_length.unwrap_or(0);
+        self.state.recovery.replication =
+            Replication { writes, as_of: now, applied_at: now, failover: stored };
+        if stored.successor.is_some() {
+            // Its stranded writes were reported when it was demoted.
+            self.report_event(InstanceEvent::Demoted { stranded: 0 });
+            self.set_impaired(DEMOTED, true);
+        }
         let Some(spec) = &self.service.spec.replica_of else { return };
-        let (state, now) = (&mut self.state.recovery.replication, self.out.monotonic());
-        (state.as_of, state.applied_at) = (now, now);
         self.out.arm(Timer::Recovery(Replicate), Span::ZERO..=spec.interval);
-        self.arm_failover(spec);
+        if self.is_primary() {
+            self.report_event(InstanceEvent::Promoted);
+        } else {
+            self.arm_failover();
+        }
     }
 
-    fn arm_failover(&mut self, spec: &ReplicaSpec) {
-        if let Some(timeout) = spec.promote_after {
+    fn arm_failover(&mut self) {
+        let spec = self.service.spec.replica_of.as_ref();
+        if let Some(timeout) = spec.and_then(|spec| spec.promote_after) {
             self.arm(Timer::Recovery(Failover), timeout);
         }
     }
@@ -56,7 +73,7 @@ impl Step<'_> {
     pub(super) fn replicate(&mut self) {
         let Some(spec) = &self.service.spec.replica_of else { return };
         self.arm(Timer::Recovery(Replicate), spec.interval);
-        let promoted_with = self.state.recovery.replication.promoted_log_length;
+        let promoted_with = self.state.recovery.replication.failover.promoted_log_length;
         for primary in self.mesh.layout.instances(&spec.primary) {
             let message = promoted_with.map_or(Control::Fetch, Control::Promoted);
             self.out.send(primary, Message::Control(message));
@@ -65,20 +82,25 @@ impl Step<'_> {
     }
 
     fn check_lag(&mut self, spec: &ReplicaSpec) {
-        let lag = self.out.monotonic().since(self.state.recovery.replication.as_of);
+        let lag = self.out.true_time().since(self.state.recovery.replication.as_of);
         self.set_impaired(LAGGING, !self.is_primary() && lag > spec.max_lag);
     }
 
     pub(super) fn send_log(&mut self, replica: Address) {
+        // The successor no longer knows that it is the primary, perhaps because it lost its disk.
+        // Without a response, it is promoted again.
+        if self.state.recovery.replication.failover.successor == Some(replica) {
+            return;
+        }
         let is_primary = self.is_primary();
         // Check whether failback to this primary is complete. A replica does not fetch the log
         // while it is promoted, so a fetch from a promotable replica shows that it stepped down.
         let spec = self.mesh.layout.of(replica).and_then(|it| it.spec.replica_of.as_ref());
         if is_primary && spec.is_some_and(|spec| spec.promote_after.is_some()) {
-            self.state.recovery.replication.wants_failback = false;
+            self.state.recovery.replication.failover.wants_failback = false;
         }
         let state = self.state.recovery.replication;
-        let as_of = if is_primary { self.out.monotonic() } else { state.as_of };
+        let as_of = if is_primary { self.out.true_time() } else { state.as_of };
         self.out.send(replica, Message::Control(Control::Log(state.writes, as_of)));
     }
 
@@ -89,13 +111,13 @@ impl Step<'_> {
         };
         self.state.recovery.replication.writes = writes;
         self.apply_log(spec, as_of);
-        self.arm_failover(spec);
+        self.arm_failover();
     }
 
     /// Applies the primary's log entries up to the time `target`. A replica that lags far behind
     /// gets only part of the way, because the `catch_up` setting limits its speed.
     fn apply_log(&mut self, spec: &ReplicaSpec, target: Instant) {
-        let (state, now) = (&mut self.state.recovery.replication, self.out.monotonic());
+        let (state, now) = (&mut self.state.recovery.replication, self.out.true_time());
         // `elapsed` is the time that the replica had for applying the log. Cap it at two fetch
         // intervals: a longer gap means that it was disconnected and could apply nothing.
         let elapsed = now.since(state.applied_at).min(Span(spec.interval.0 * 2));
@@ -106,8 +128,12 @@ impl Step<'_> {
     }
 
     pub(super) fn fail_over(&mut self) {
+        // Such a replica cannot hear the primary, and could not take its place.
+        if self.state.stopped || self.state.recovery.is_in_crash_loop() {
+            return self.arm_failover();
+        }
         let state = &mut self.state.recovery.replication;
-        state.promoted_log_length = Some(state.writes);
+        state.failover.promoted_log_length = Some(state.writes);
         self.report_event(InstanceEvent::Promoted);
         self.set_impaired(LAGGING, false);
     }
@@ -116,14 +142,14 @@ impl Step<'_> {
     /// number of this primary's writes that the replica had received.
     pub(super) fn on_promoted(&mut self, successor: Address, shared: u32) {
         let spec = self.mesh.layout.of(successor).and_then(|it| it.spec.replica_of.as_ref());
-        let (Some(spec), now) = (spec, self.out.monotonic()) else { return };
+        let (Some(spec), now) = (spec, self.out.true_time()) else { return };
         let state = &mut self.state.recovery.replication;
-        if state.wants_failback && state.successor.is_none() {
+        if state.failover.wants_failback && state.failover.successor.is_none() {
             // This instance has already taken the primary role back, yet the replica `successor`
             // still claims it. The claim is old or our `StepDown` was lost, so resend `StepDown`.
             return self.out.send(successor, Message::Control(Control::StepDown));
         }
-        if state.successor.replace(successor).is_none() {
+        if state.failover.successor.replace(successor).is_none() {
             let stranded = state.writes.saturating_sub(shared);
             (state.writes, state.as_of, state.applied_at) = (shared, now, now);
             self.report_event(InstanceEvent::Demoted { stranded });
@@ -139,16 +165,16 @@ impl Step<'_> {
 
     pub(super) fn request_failback(&mut self) {
         let state = &mut self.state.recovery.replication;
-        state.wants_failback = state.successor.is_some();
+        state.failover.wants_failback = state.failover.successor.is_some();
         self.fail_back_if_ready();
     }
 
     fn fail_back_if_ready(&mut self) {
         let state = &mut self.state.recovery;
-        let is_ready = state.replication.wants_failback
+        let is_ready = state.replication.failover.wants_failback
             && !state.has_impairment(DIVERGED)
             && !state.has_impairment(LAGGING);
-        let Some(successor) = state.replication.successor.take_if(|_| is_ready) else { return };
+        let Some(successor) = state.replication.failover.successor.take_if(|_| is_ready) else { return };
         self.out.send(successor, Message::Control(Control::StepDown));
         self.report_event(InstanceEvent::Promoted);
         self.set_impaired(DEMOTED, false);
@@ -157,10 +183,11 @@ impl Step<'_> {
     /// Demotes a promoted replica when the original primary takes over again. This planned failback
     /// loses no writes.
     pub(super) fn step_down(&mut self) {
-        let (state, now) = (&mut self.state.recovery.replication, self.out.monotonic());
-        if state.promoted_log_length.take().is_some() {
+        let (state, now) = (&mut self.state.recovery.replication, self.out.true_time());
+        if state.failover.promoted_log_length.take().is_some() {
             (state.as_of, state.applied_at) = (now, now);
             self.report_event(InstanceEvent::Demoted { stranded: 0 });
+            self.arm_failover();
         }
     }
 }

@@ -12,18 +12,29 @@ use crate::protocols::mesh::{DiskWrite, Message, Timer};
 use crate::sim::event_and_timer_text::CRASH_LOOP;
 use crate::sim::{Address, InstanceEvent, Span};
 
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) enum ReleaseState {
+    #[default]
+    Planned,
+    Published,
+    Withdrawn,
+}
+
 /// The progress of an update's rollout, as tracked by the service that publishes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Rollout {
-    is_published: bool,
+    pub release: ReleaseState,
     /// The subscribers that have loaded the update and kept running.
     loaded: BTreeSet<Address>,
 }
 
 impl Step<'_> {
-    pub(super) fn boot_updates(&mut self, is_restart: bool) {
-        if let Some(release) = self.service.spec.release.as_ref().filter(|_| !is_restart) {
-            self.arm(Timer::Recovery(Release), release.at);
+    pub(super) fn boot_updates(&mut self, stored: ReleaseState) {
+        self.state.recovery.rollout.release = stored;
+        if let Some(release) = &self.service.spec.release
+            && stored == ReleaseState::Planned
+        {
+            self.arm_unless_past(Timer::Recovery(Release), release.at);
         }
         self.schedule_first_poll();
     }
@@ -35,12 +46,12 @@ impl Step<'_> {
     }
 
     pub(super) fn publish_update(&mut self) {
-        self.state.recovery.rollout.is_published = true;
+        self.state.recovery.rollout.release = ReleaseState::Published;
         self.report_event(InstanceEvent::Published);
     }
 
     pub(super) fn withdraw_release(&mut self) {
-        self.state.recovery.rollout.is_published = false;
+        self.state.recovery.rollout.release = ReleaseState::Withdrawn;
         self.out.disarm(Timer::Recovery(Release));
     }
 
@@ -65,7 +76,8 @@ impl Step<'_> {
         });
         let stage = sizes.into_iter().find(|size| state.loaded.len() < *size);
         let is_eligible = subscribers[..stage.unwrap_or(subscribers.len())].contains(&subscriber);
-        if state.is_published && is_eligible && !state.loaded.contains(&subscriber) {
+        let is_published = state.release == ReleaseState::Published;
+        if is_published && is_eligible && !state.loaded.contains(&subscriber) {
             self.out.send(subscriber, Message::Control(Control::Update));
         }
     }
