@@ -15,6 +15,9 @@ impl Step<'_> {
         if self.state.phase == Phase::Starting {
             return self.respond(origin, Answer::Refused);
         }
+        if self.state.phase == Phase::Standby {
+            self.repeat_leaving(origin);
+        }
         if let Some(answer) = self.refusal() {
             return self.respond(origin, answer);
         }

@@ -4,7 +4,7 @@
 //! minutes (`CrashLoopBackOff`), until the process has run for 10 minutes.
 
 use super::Step;
-use super::state::Phase;
+use super::state::{Phase, WorkOrigin};
 use crate::protocols::mesh::{Answer, Message, Timer};
 use crate::sim::{Exit, InstanceEvent, Instant, ProbeFailure, ProtocolEvent, Span};
 
@@ -30,6 +30,10 @@ impl Step<'_> {
         {
             self.state.phase = Phase::Standby;
             self.report_event(InstanceEvent::Standby);
+            // The previous process may have been in rotation.
+            if is_restart && !self.out.has_rules_of_0_7() {
+                self.announce_leaving();
+            }
         } else if is_restart && self.service.spec.startup > Span::ZERO {
             self.enter_starting_phase(Span::ZERO);
         } else {
@@ -73,6 +77,21 @@ impl Step<'_> {
         self.report_event(InstanceEvent::Started);
         self.arm(Timer::Beat, Span::ZERO);
         self.deliver_messages();
+        self.request_missing_lease();
+    }
+
+    /// Tells a caller that has missed it that this instance is on standby.
+    pub(super) fn repeat_leaving(&mut self, origin: WorkOrigin) {
+        let caller = match origin {
+            WorkOrigin::User(call, _) => Some(call.client),
+            _ => origin.instance(),
+        };
+        if let Some(caller) = caller
+            && self.service.callers.contains(&caller)
+            && !self.out.has_rules_of_0_7()
+        {
+            self.out.send(caller, Message::Leaving);
+        }
     }
 
     /// Counts a liveness probe's result, and restarts the process after too many failures.

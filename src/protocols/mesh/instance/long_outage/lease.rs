@@ -34,6 +34,16 @@ impl Step<'_> {
         self.arm(Timer::Recovery(Expiry), Span(lease.duration.0 - age));
     }
 
+    /// Requests a lease for a process that has just started without one. Its renewals could only
+    /// fail until now, so their backoff says nothing about the service that grants them.
+    pub(in crate::protocols::mesh::instance) fn request_missing_lease(&mut self) {
+        let state = &mut self.state.recovery;
+        if state.has_impairment(NO_LEASE) && !state.is_paused() && !self.out.has_rules_of_0_7() {
+            state.failed_renewals = 0;
+            self.arm(Timer::Recovery(Renewal), Span::ZERO);
+        }
+    }
+
     pub(super) fn suspend_lease(&mut self) {
         self.out.disarm(Timer::Recovery(Renewal));
         self.out.disarm(Timer::Recovery(Expiry));
