@@ -152,6 +152,8 @@ pub struct Monitor {
     /// Whether the monitor uses the probe type in `spec`, such as a deep health check. If not, it
     /// only pings.
     uses_spec_probe: bool,
+    /// Whether the nodes are services. They store no values, and can respond with an error.
+    probes_services: bool,
     serial: u32,
     /// State of each node, in node order.
     nodes: Vec<ProbedNode>,
@@ -173,10 +175,15 @@ impl Monitor {
             spec,
             client_count,
             uses_spec_probe,
+            probes_services: false,
             serial: 0,
             nodes: vec![ProbedNode::default(); usize::from(nodes)],
             anomaly_detector: Anomaly::new(nodes, spec.misses),
         }
+    }
+
+    pub(crate) const fn set_probes_services(&mut self, probes_services: bool) {
+        self.probes_services = probes_services;
     }
 
     fn probe_kind(&self) -> Probe {
@@ -259,6 +266,7 @@ impl Monitor {
         };
         out.note(ClientReport::Returned { call, op, outcome });
         let is_healthy = match (expected, outcome) {
+            _ if self.probes_services && !out.has_rules_of_0_7 => outcome.failure().is_none(),
             (ExpectedResponse::Any, _) | (_, Outcome::Redirect(_)) => true,
             (ExpectedResponse::WriteAck(value), Outcome::Written) => {
                 // The write succeeded, so read the value back. The read gets its own serial number

@@ -82,7 +82,7 @@ impl ServiceValue {
     fn apply(self, part: &mut PartSpec) {
         match self {
             ServiceValue::CheckInterval(interval) => part.check.every = interval,
-            ServiceValue::ShallowCheck => part.check.asks.clear(),
+            ServiceValue::ShallowCheck => part.check.clear_dependencies(),
             ServiceValue::ShallowLiveness => {
                 if let Some(probe) = &mut part.liveness {
                     probe.depends_on.clear();

@@ -239,7 +239,7 @@ impl Candidates<'_> {
 
     fn shallow_checks(&self) -> Change {
         let mut change = self.set_on_affected(|part| {
-            (!part.spec.check.asks.is_empty()).then_some(ServiceValue::ShallowCheck)
+            (!part.spec.check.dependencies().is_empty()).then_some(ServiceValue::ShallowCheck)
         });
         change.extend(self.set_on_affected(|part| {
             let is_deep = !part.spec.liveness.as_ref()?.depends_on.is_empty();

@@ -153,7 +153,9 @@ fn world_with_clients<P: Protocol>(
             Probe::Anomaly => on(Mechanism::Anomaly),
         };
         let (nodes, clients) = (scenario.nodes, scenario.clients());
-        Actor::Monitor(Monitor::new(number, *spec, nodes, clients, mechanism))
+        let mut monitor = Monitor::new(number, *spec, nodes, clients, mechanism);
+        monitor.set_probes_services(P::SERVICES);
+        Actor::Monitor(monitor)
     });
     let mut disks = vec![None; usize::from(scenario.nodes)];
     script::fill_disks(scenario, &mut disks);

@@ -283,9 +283,10 @@ pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
 fn amplification_fixes(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
     let (check, liveness) = (&part.check, part.liveness.as_ref());
     let mut probes = Vec::new();
-    for (field, depends_on, uses_worker) in [("health_check", &check.asks, check.uses_worker)]
-        .into_iter()
-        .chain(liveness.map(|it| ("liveness", &it.depends_on, it.uses_worker)))
+    for (field, depends_on, uses_worker) in
+        [("health_check", check.dependencies(), check.uses_worker)]
+            .into_iter()
+            .chain(liveness.map(|it| ("liveness", &it.depends_on[..], it.uses_worker)))
     {
         probes.extend((!depends_on.is_empty()).then(|| format!("{name}.{field}.depends_on = []")));
         probes.extend(uses_worker.then(|| format!("{name}.{field}.uses_worker = false")));

@@ -32,6 +32,7 @@
 
 pub mod config_value_types;
 pub(crate) mod facts;
+mod health_check_spec;
 pub mod human_operators;
 mod instance;
 mod long_outage_spec;

@@ -10,6 +10,7 @@
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::config_value_types::{Named, PerTime, ServiceTime, Times, names_or_map};
+pub use super::health_check_spec::CheckSpec;
 use super::long_outage_spec::{ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
 use crate::mechanisms::circuit_breaker::{Breaker, BreakerSpec};
 use crate::mechanisms::load_balancer::Balancer;
@@ -97,7 +98,7 @@ pub struct PartSpec {
     #[serde(serialize_with = "CheckSpec::write", deserialize_with = "CheckSpec::read")]
     pub check: CheckSpec,
     /// Duration of the ramp-up after an outage, during which a growing fraction of user requests is
-    /// admitted. Zero admits all of them at once. Similar to Envoy's slow start.
+    /// admitted. Zero admits all of them at once.
     #[serde(rename(deserialize = "slow_start"), alias = "ramp")]
     pub ramp: Span,
     /// An admin command that this service issues once, if all its dependencies approve.
@@ -387,80 +388,6 @@ pub enum Stale {
     Refuse,
     /// Serve stale entries as if they were cache hits, marking the response as stale.
     Serve,
-}
-
-/// The configuration of a health check. An instance that fails it is taken out of rotation.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default, rename = "Check")]
-pub struct CheckSpec {
-    /// Dependencies that must respond for the check to pass. If empty, the check fails only when
-    /// the instance is not running.
-    #[serde(rename(deserialize = "depends_on"), alias = "asks")]
-    pub asks: Vec<String>,
-    /// Interval between health checks.
-    #[serde(rename(deserialize = "interval"), alias = "every")]
-    pub every: Span,
-    /// Timeout for one health check.
-    pub timeout: Span,
-    /// Number of consecutive failed checks before the instance stops receiving requests.
-    #[serde(rename(deserialize = "failure_threshold"), alias = "misses")]
-    pub misses: u16,
-    /// The panic threshold. If the fraction of healthy instances falls below it, callers ignore
-    /// health checks and send requests to all instances.
-    #[serde(rename(deserialize = "panic_threshold"), alias = "keep")]
-    pub keep: Rate,
-    /// How long an instance keeps advertising itself as healthy after failing its check. Each
-    /// instance samples its own delay from this range.
-    #[serde(rename(deserialize = "withdraw_delay"), alias = "holds")]
-    pub holds: SpanRange,
-    /// How long an instance waits to advertise itself as healthy after its check passes again.
-    #[serde(rename(deserialize = "restore_delay"), alias = "back")]
-    pub back: SpanRange,
-    /// Whether the check waits for a worker, in the same queue as requests.
-    #[serde(skip_serializing_if = "is_default")]
-    pub uses_worker: bool,
-}
-
-impl Default for CheckSpec {
-    fn default() -> CheckSpec {
-        CheckSpec {
-            asks: Vec::new(),
-            every: Span::secs(10),
-            timeout: Span::secs(1),
-            misses: 3,
-            keep: Rate::NEVER,
-            holds: SpanRange::millis(0, 0),
-            back: SpanRange::millis(0, 0),
-            uses_worker: false,
-        }
-    }
-}
-
-impl CheckSpec {
-    /// Returns the time without a health report after which an instance is taken out of rotation.
-    pub fn within(&self) -> Span {
-        if self.is_absent() {
-            return Span::secs(365 * 24 * 3_600);
-        }
-        Span(self.every.0 * u64::from(self.misses)) + self.timeout
-    }
-
-    /// Stands for `health_check: None`, because the released field cannot become an `Option`.
-    fn absent() -> CheckSpec {
-        CheckSpec { misses: 0, timeout: Span::ZERO, ..CheckSpec::default() }
-    }
-
-    pub(crate) fn is_absent(&self) -> bool {
-        self.misses == 0 && *self == CheckSpec::absent()
-    }
-
-    fn read<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<CheckSpec, D::Error> {
-        Ok(Option::deserialize(deserializer)?.unwrap_or_else(CheckSpec::absent))
-    }
-
-    fn write<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        (!self.is_absent()).then_some(self).serialize(serializer)
-    }
 }
 
 /// The configuration of a liveness probe. An instance that fails it is restarted.

@@ -1,8 +1,12 @@
-//! Running a readiness or liveness probe: waiting for a worker, and calling dependencies.
+//! Running a readiness or liveness probe: waiting for a worker or sending a request, and then
+//! calling dependencies.
+//!
+//! An ordinary probe is answered by the process, so it passes while requests hang or fail. With
+//! `sends_request`, the instance is sent a request that takes the same path as any other.
 
 use super::Step;
 use super::state::{Phase, WorkOrigin};
-use crate::protocols::mesh::Timer;
+use crate::protocols::mesh::{Answer, Kind, Message, Timer};
 use crate::sim::{Address, CallEvent, CallFailure, ProbeFailure, ProbeKind, Span};
 
 /// The settings shared by readiness and liveness probes.
@@ -12,6 +16,7 @@ pub(super) struct ProbeSpec<'a> {
     pub interval: Span,
     pub timeout: Span,
     uses_worker: bool,
+    sends_request: bool,
 }
 
 impl<'a> Step<'a> {
@@ -23,12 +28,14 @@ impl<'a> Step<'a> {
                 interval: it.interval,
                 timeout: it.timeout,
                 uses_worker: it.uses_worker,
+                sends_request: false,
             },
             _ => ProbeSpec {
-                depends_on: &check.asks,
+                depends_on: check.dependencies(),
                 interval: check.every,
                 timeout: check.timeout,
                 uses_worker: check.uses_worker,
+                sends_request: check.sends_request(),
             },
         }
     }
@@ -59,20 +66,63 @@ impl<'a> Step<'a> {
         if !self.state.is_serving() {
             return;
         }
-        if !spec.uses_worker {
+        if !spec.uses_worker && !spec.sends_request {
+            self.arm_probe_timeout(probe);
             return self.call_dependencies(probe);
         }
         let ticket = self.next_id();
         *self.running_probe(probe) = Some(ticket);
-        self.arm(Timer::ProbeTimeout(probe), spec.timeout);
+        self.arm_probe_timeout(probe);
+        if spec.sends_request {
+            return self
+                .out
+                .send(self.state.me, Message::Ask { call: ticket, kind: Kind::default() });
+        }
         if !self.admit(WorkOrigin::QueuedProbe(probe, ticket).into()) {
             *self.running_probe(probe) = None;
             self.finish_probe(probe, Some(ProbeFailure::QueueFull));
         }
     }
 
-    /// Continues a health probe that had to wait for a worker, by calling the dependencies that it
-    /// checks. Does nothing if the probe timed out while it waited.
+    /// Returns whether a probe needs a timer. If it is a single call, that call's timeout suffices.
+    fn has_own_timeout(&self, probe: ProbeKind) -> bool {
+        let spec = self.probe_spec(probe);
+        let has_several_calls = spec.depends_on.len() > 1 && !self.out.has_rules_of_0_7();
+        spec.uses_worker || spec.sends_request || has_several_calls
+    }
+
+    fn arm_probe_timeout(&mut self, probe: ProbeKind) {
+        if self.has_own_timeout(probe) {
+            self.arm(Timer::ProbeTimeout(probe), self.probe_spec(probe).timeout);
+        }
+    }
+
+    /// Returns whether a request is a health check's or a monitor's, and not a user's.
+    pub(super) fn is_probe(&self, origin: WorkOrigin) -> bool {
+        match origin {
+            WorkOrigin::User(call, _) => matches!(call.client, Address::Monitor(_)),
+            WorkOrigin::Instance(caller, ..) => {
+                caller == self.state.me && !self.service.callers.contains(&caller)
+            }
+            _ => false,
+        }
+    }
+
+    /// Handles the response to the health check's request.
+    pub(super) fn on_probe_response(&mut self, ticket: u32, with: Answer) {
+        let Some(why) = with.failure() else {
+            return self.resume_probe(ProbeKind::Readiness, ticket);
+        };
+        self.state.check = None;
+        self.finish_probe(ProbeKind::Readiness, Some(self.probe_request_failure(why)));
+    }
+
+    const fn probe_request_failure(&self, why: CallFailure) -> ProbeFailure {
+        ProbeFailure::Call(Address::Node(self.service.first), why)
+    }
+
+    /// Continues a health probe that had to wait for a worker or a response, by calling the
+    /// dependencies that it checks. Does nothing if the probe timed out while it waited.
     pub(super) fn resume_probe(&mut self, probe: ProbeKind, ticket: u32) {
         if self.running_probe(probe).take_if(|running| *running == ticket).is_some() {
             self.call_dependencies(probe);
@@ -94,8 +144,15 @@ impl<'a> Step<'a> {
         let call = self.state.attempts.range(id..).find(|(_, attempt)| attempt.job == id);
         let why =
             call.map(|(_, call)| self.probe_call_failure(call.dependency, call.timeout_reason()));
+        let why = match why {
+            Some(why) => why,
+            None if self.probe_spec(probe).sends_request => {
+                self.probe_request_failure(CallFailure::Timeout)
+            }
+            None => ProbeFailure::NoWorker,
+        };
         self.end_probe_job(id);
-        self.finish_probe(probe, Some(why.unwrap_or(ProbeFailure::NoWorker)));
+        self.finish_probe(probe, Some(why));
     }
 
     /// Handles the end of a health probe's dependency calls. `failure` is the index of the
@@ -118,7 +175,7 @@ impl<'a> Step<'a> {
     /// Passes a probe's result to the readiness check, the liveness check or the operators'
     /// monitoring.
     fn finish_probe(&mut self, probe: ProbeKind, failure: Option<ProbeFailure>) {
-        if self.probe_spec(probe).uses_worker {
+        if self.has_own_timeout(probe) {
             self.out.disarm(Timer::ProbeTimeout(probe));
         }
         if self.service.spec.repairs.is_some() {

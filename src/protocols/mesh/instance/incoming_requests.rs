@@ -104,7 +104,9 @@ impl Step<'_> {
         let Some(request) = self.state.jobs.get(&job).map(|job| job.request) else { return };
         let origin = request.origin;
         let is_request = matches!(origin, WorkOrigin::Instance(..) | WorkOrigin::User(..));
-        if is_request {
+        // A probe changes no data.
+        let is_probe = self.is_probe(origin);
+        if is_request && !is_probe {
             self.count_write();
         }
         let answer = if matches!(origin, WorkOrigin::QueuedProbe(..)) {
@@ -113,7 +115,7 @@ impl Step<'_> {
         {
             Some(Answer::Failed)
         } else if is_request && self.service.spec.message_queue.is_some() {
-            Some(self.enqueue(request))
+            Some(if is_probe { Answer::Whole } else { self.enqueue(request) })
         } else {
             self.look_up_cache()
         };

@@ -26,7 +26,9 @@ pub(in crate::protocols::mesh) fn first_broken(
             || accepted()
                 .any(|origin| matches!(origin, WorkOrigin::QueuedProbe(_, id) if id == probe))
     };
-    if ![state.check, state.liveness.probe].into_iter().flatten().all(is_running) {
+    // Nothing in the state stands for a request on its way to this instance.
+    let check = if service.spec.check.sends_request() { None } else { state.check };
+    if ![check, state.liveness.probe].into_iter().flatten().all(is_running) {
         return Some("each awaited probe is running");
     }
     (0..state.lines.len()).find_map(|need| first_broken_of_dependency(service, state, need))

@@ -25,7 +25,7 @@ use state::{Request, State, WorkOrigin};
 use super::message::Message;
 use super::resolved_graph::{Kind, ResolvedService};
 use super::{Mesh, Timer};
-use crate::sim::{Event, Outbox, ProbeKind, Span};
+use crate::sim::{Address, CallId, Event, Outbox, ProbeKind, Span};
 
 /// Each process of an instance numbers its calls from another multiple of this, so that a response
 /// to the previous process cannot answer a new call.
@@ -92,6 +92,9 @@ impl<'a> Step<'a> {
                 Message::Probe { call } => {
                     self.on_request(WorkOrigin::IncomingProbe(from, call).into());
                 }
+                Message::Answer { call, with } if self.state.check == Some(call) => {
+                    self.on_probe_response(call, with);
+                }
                 Message::Answer { call, with } => self.on_response(from, call, with),
                 Message::Well => self.on_healthy_report(from),
                 Message::Leaving => self.on_instance_shutdown(from),
@@ -103,6 +106,12 @@ impl<'a> Step<'a> {
                 Message::Start => self.start(),
                 Message::Control(message) => self.on_control(from, message),
             },
+            // A monitor's key encodes neither a kind nor a deadline.
+            Event::Request { call: call @ CallId { client: Address::Monitor(_), .. }, .. }
+                if !self.out.has_rules_of_0_7() =>
+            {
+                self.on_request(WorkOrigin::User(call, Kind::default()).into());
+            }
             Event::Request { call, op } => {
                 let origin = WorkOrigin::User(call, Kind::of(op));
                 self.on_request(Request { origin, deadline: op.deadline(), depth: 0 });

@@ -6,7 +6,7 @@ use crate::protocols::mesh::Message;
 
 use crate::sim::event_and_timer_text::{RAMPING_UP, SELF_UNHEALTHY};
 use crate::sim::rng::mix;
-use crate::sim::{Instant, ProtocolEvent, Span};
+use crate::sim::{CallId, Instant, ProtocolEvent, Span};
 
 /// Number of consecutive failed user requests after which an instance assumes that there is an
 /// outage.
@@ -84,10 +84,16 @@ impl Step<'_> {
         }
     }
 
+    /// Returns the ID of a user's request. Up to 0.7.0, a monitor's probe counted as one.
+    fn user_call(&self, origin: WorkOrigin) -> Option<CallId> {
+        let WorkOrigin::User(call, _) = origin else { return None };
+        (!self.is_probe(origin) || self.out.has_rules_of_0_7()).then_some(call)
+    }
+
     /// Records whether a user request was served, and starts a ramp-up on the first success after
     /// an outage.
     pub fn record_user_result(&mut self, origin: WorkOrigin, serves: bool) {
-        if self.service.spec.ramp == Span::ZERO || !matches!(origin, WorkOrigin::User(..)) {
+        if self.service.spec.ramp == Span::ZERO || self.user_call(origin).is_none() {
             return;
         }
         let readiness = &mut self.state.standing;
@@ -104,8 +110,8 @@ impl Step<'_> {
     /// grows gradually. The choice uses a hash of the request ID, so a retry is treated like the
     /// original request.
     pub fn admits_request(&mut self, origin: WorkOrigin) -> bool {
+        let Some(call) = self.user_call(origin) else { return true };
         let (ramp, readiness) = (self.service.spec.ramp.0, &mut self.state.standing);
-        let WorkOrigin::User(call, _) = origin else { return true };
         // `open` is the time since the traffic ramp-up began, and sets the fraction of requests to
         // admit. During an outage it is 0, which admits the smallest fraction.
         let open = match readiness.ramp_started_at {

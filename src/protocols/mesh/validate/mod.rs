@@ -325,7 +325,7 @@ fn check_health_check(part: &PartSpec) -> Checked {
         return require(part.repairs.is_none(), &[Field("check")], message, "`health_check: ()`");
     }
     let path = |field| [Field("check"), Field(field)];
-    for (index, asked) in part.check.asks.iter().enumerate() {
+    for (index, asked) in part.check.dependencies().iter().enumerate() {
         if part.needs.place(asked).is_none() {
             let path = [Field("check"), Field("asks"), Item(index)];
             return Err(unknown_name_error(
@@ -336,6 +336,10 @@ fn check_health_check(part: &PartSpec) -> Checked {
             ));
         }
     }
+    let has_process = part.calls.is_none() && part.repairs.is_none();
+    let message = "only a service can be sent a request";
+    let expected = "`sends_request` on a service that others depend on";
+    require(has_process || !part.check.sends_request(), &path("sends_request"), message, expected)?;
     check_duration(&path("every"), part.check.every, INTERVAL_MIN)?;
     check_duration(&path("timeout"), part.check.timeout, Span::millis(1))?;
     check_range(&path("misses"), u32::from(part.check.misses), 1..=100)

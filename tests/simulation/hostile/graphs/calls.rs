@@ -29,10 +29,13 @@ impl Calls {
                     let is_new = self.numbers.insert((who, id));
                     return (!is_new).then_some("no two calls of an instance have one number");
                 }
-                return self.observe_attempt(id, to, record.at, graph);
+                if let Address::Client(_) = who {
+                    return self.observe_attempt(id, to, record.at, graph);
+                }
             }
             EventKind::Delivered { from, detail }
-                if !who.is_node() && detail.kind.nature == MessageClass::Reply =>
+                if matches!(who, Address::Client(_))
+                    && detail.kind.nature == MessageClass::Reply =>
             {
                 let request = detail.values[0];
                 if self.unanswered.get(&request).is_some_and(|attempt| attempt.instance == from) {

@@ -55,6 +55,10 @@ impl Features<'_> {
             .require(place, format!("rate: \"{}/s\", mix: {{\"report\": 0.1}}", self.shape.rate));
         let networks = ["network: (duplicate: 0.1)", "network: (duplicate: 0.1, reorder: 0.2)"];
         self.maybe(Place::Scenario, &networks);
+        if self.dice.percent(10) {
+            let monitor = "monitors: [(probe: Deep, interval: \"2s\", timeout: \"1s\")]";
+            self.case.vary(Place::Scenario, monitor);
+        }
     }
 
     fn add_service(&mut self, service: &Service) {
@@ -120,7 +124,11 @@ impl Features<'_> {
     }
 
     fn add_health_check(&mut self, place: Place, dependencies: &[&str]) {
-        let fields = self.probe_fields(dependencies);
+        let mut fields = self.probe_fields(dependencies);
+        // A real request follows the cycle too.
+        if self.dice.percent(30) && !self.shape.has_cycle {
+            fields.push_str(", sends_request: true");
+        }
         let others = [
             "",
             "",
@@ -179,7 +187,8 @@ impl Features<'_> {
             self.case.vary(place, format!("attempts: {}", call.attempts));
             // Every call to a demoted primary uses all its attempts, which must fit the timeouts.
             if !self.shape.has(REPLICA) {
-                let delays = ["retry_delay: \"200ms\", backoff: false", "max_retry_delay: \"30ms\""];
+                let delays =
+                    ["retry_delay: \"200ms\", backoff: false", "max_retry_delay: \"30ms\""];
                 self.maybe(place, &delays);
             }
             self.maybe(place, &["retry_on: [Timeout, Refused]", "retry_on: [Error, Overloaded]"]);

@@ -59,6 +59,7 @@ impl Recovery {
     pub fn observe(&mut self, record: &Record, graph: &ServiceGraph) {
         let Some(who) = record.who else { return };
         let is_setback = match &record.what {
+            _ if matches!(who, Address::Monitor(_)) => false,
             EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. }) => {
                 self.served += 1;
                 false

@@ -174,7 +174,9 @@ impl Step<'_> {
         let is_ready = state.replication.failover.wants_failback
             && !state.has_impairment(DIVERGED)
             && !state.has_impairment(LAGGING);
-        let Some(successor) = state.replication.failover.successor.take_if(|_| is_ready) else { return };
+        let Some(successor) = state.replication.failover.successor.take_if(|_| is_ready) else {
+            return;
+        };
         self.out.send(successor, Message::Control(Control::StepDown));
         self.report_event(InstanceEvent::Promoted);
         self.set_impaired(DEMOTED, false);
