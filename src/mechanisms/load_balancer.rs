@@ -123,6 +123,11 @@ impl LoadBalancer {
         })
     }
 
+    /// Returns the number of instances that may be selected, which includes unhealthy ones in a panic.
+    pub(crate) fn selectable(&self) -> usize {
+        self.candidates().count()
+    }
+
     fn mark_selected(&mut self, instance: Address) {
         self.last_selected = instance.index() as u16 + 1 - self.first;
     }

@@ -96,11 +96,30 @@ impl Step<'_> {
         Answer::Whole
     }
 
+    /// Counts the workers that can take messages for the consumer at index `need`.
+    fn consumer_workers(&self, need: usize) -> u32 {
+        let balancer = &self.state.lines[need].balancer;
+        let settings = self.service.need(need);
+        let fallback =
+            settings.fallback.as_ref().and_then(|name| self.service.spec.needs.place(name));
+        // Without a healthy instance, a panic threshold, a fallback or `optional` lets messages pass.
+        let mut instances = balancer.ready();
+        if instances == 0 {
+            instances = balancer.selectable();
+        }
+        if instances == 0 {
+            match fallback {
+                Some(fallback) => return self.consumer_workers(fallback),
+                None => instances = usize::from(settings.optional),
+            }
+        }
+        instances as u32 * self.callee(need).spec.workers
+    }
+
     /// Delivers waiting messages to the consumers, up to the limit on messages in flight.
     pub(super) fn deliver_messages(&mut self) {
         let Some(spec) = &self.service.spec.message_queue else { return };
-        let workers = self.state.lines[0].balancer.ready() as u32 * self.callee(0).spec.workers;
-        let workers = workers.div_ceil(self.service.spec.copies.into());
+        let workers = self.consumer_workers(0).div_ceil(self.service.spec.copies.into());
         let in_flight_limit = spec.max_in_flight.unwrap_or(workers + self.state.backlog.failed);
         let now = self.out.monotonic();
         let backlog = &self.state.backlog;
