@@ -47,6 +47,8 @@ mod protocols {
     mod mesh;
     mod mesh_combinations;
     mod mesh_features;
+    mod mesh_recovery;
+    mod mesh_runs;
     mod paxos;
     mod pbft;
     mod quorum_sizes;

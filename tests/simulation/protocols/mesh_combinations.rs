@@ -1,5 +1,7 @@
 //! Runs random service graphs that combine all optional features (pools, hedging, autoscaling and
 //! so on) with random faults, and checks that no worker or connection is ever leaked.
+//!
+//! Unlike those of the hostile sweep, these graphs are far too small for their load.
 
 use std::fmt::Write;
 use std::ops::ControlFlow;

@@ -1,146 +1,16 @@
 //! Tests each optional feature of a service graph (retries, deadlines, hedging, autoscaling and so
 //! on) against a closed form or an independent calculation.
 
-use std::collections::BTreeMap;
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 
 use faultlab::lab::replay::Digest;
-use faultlab::lab::{Replay, Scenario, Session, Trial, read_scenario};
+use faultlab::lab::{Replay, Session, Trial, read_scenario};
 use faultlab::oracles::State;
 use faultlab::sim::{
-    Address, CallEvent, CallFailure, ClientReport, EventKind, InstanceEvent, Instant, MessageClass,
-    Outcome, ProbeFailure, ProtocolEvent, Sim, TraceLevel,
+    Address, CallEvent, CallFailure, InstanceEvent, Instant, Outcome, ProbeFailure, Sim, TraceLevel,
 };
 
-/// Returns the RON text of a service graph scenario with negligible network latency. Each string in
-/// `faults` holds the fields of one fault, except its ID.
-fn text(services: &str, faults: &[&str], until: u32) -> String {
-    let faults = faults.iter().enumerate().map(|(id, fault)| format!("(id: \"f{id}\", {fault})"));
-    let faults = faults.collect::<Vec<_>>().join(", ");
-    format!(
-        "(title: \"theory\", protocol: Mesh({{{services}}}), network: (latency: Fixed(\"1us\")), \
-         faults: [{faults}], until: \"{until}s\")"
-    )
-}
-
-fn read(text: &str) -> Scenario {
-    read_scenario("test", text).unwrap_or_else(|report| panic!("{report}"))
-}
-
-/// One finished request of a traffic source. Times are in seconds.
-struct Request {
-    source: Address,
-    began: f64,
-    latency: f64,
-    outcome: Option<Outcome>,
-}
-
-#[derive(Default)]
-struct Run {
-    requests: Vec<Request>,
-    /// The number of requests that were sent to each node, by node number.
-    received: BTreeMap<u16, f64>,
-    events: Vec<(f64, CallEvent)>,
-    instances: Vec<(f64, InstanceEvent)>,
-    verdicts: BTreeMap<&'static str, State>,
-}
-
-fn run(services: &str, faults: &[&str], until: u32) -> Run {
-    let scenario = read(&text(services, faults, until));
-    let (mut trial, end) = (Trial::new(&scenario, 1, TraceLevel::Everything), scenario.until.0);
-    let (mut run, mut open) = (Run::default(), BTreeMap::new());
-    trial.run(Instant(end), |record, _| {
-        let at = record.at.0 as f64 / 1e6;
-        let ended = match record.what {
-            EventKind::Client(ClientReport::Returned { call, outcome, .. }) => {
-                Some((call, Some(outcome)))
-            }
-            EventKind::Client(ClientReport::GaveUp { call, .. }) => Some((call, None)),
-            _ => None,
-        };
-        if let Some((call, outcome)) = ended {
-            let began = open[&call.key()];
-            run.requests.push(Request { source: call.client, began, latency: at - began, outcome });
-        }
-        match record.what {
-            EventKind::Client(ClientReport::Called { call, .. }) => _ = open.insert(call.key(), at),
-            EventKind::Sent { to: Address::Node(to), detail }
-                if detail.kind.nature == MessageClass::Request =>
-            {
-                *run.received.entry(to).or_default() += 1.0;
-            }
-            EventKind::Call(event) => run.events.push((at, event)),
-            EventKind::Noted(ProtocolEvent::Instance(event)) => run.instances.push((at, event)),
-            _ => {}
-        }
-        ControlFlow::Continue(())
-    });
-    let verdicts = trial.oracles().verdicts(Instant(end)).into_iter();
-    Run { verdicts: verdicts.map(|it| (it.property, it.state)).collect(), ..run }
-}
-
-const ALWAYS: Range<f64> = 0.0..f64::MAX;
-
-impl Run {
-    /// Returns the failure rate (0 to 1) of the requests that began in `period`. `period` is in
-    /// seconds.
-    fn failed(&self, period: Range<f64>) -> f64 {
-        let within = self.requests.iter().filter(|it| period.contains(&it.began));
-        mean(within.map(|it| f64::from(it.outcome.is_none())))
-    }
-
-    fn mean_millis(&self) -> f64 {
-        mean(self.requests.iter().map(|it| it.latency * 1e3))
-    }
-
-    fn percentile_millis(&self, percent: usize) -> f64 {
-        let mut all: Vec<f64> = self.requests.iter().map(|it| it.latency * 1e3).collect();
-        all.sort_by(f64::total_cmp);
-        all[(all.len() - 1) * percent / 100]
-    }
-
-    /// Returns the average number of calls that a node received per user request.
-    fn calls_per_request(&self, node: u16) -> f64 {
-        self.received.get(&node).unwrap_or(&0.0) / self.requests.len() as f64
-    }
-
-    fn count(&self, is_it: impl Fn(&CallEvent) -> bool) -> f64 {
-        self.events.iter().filter(|(_, event)| is_it(event)).count() as f64
-    }
-
-    fn failures(&self, reason: CallFailure) -> f64 {
-        self.count(|event| matches!(event, CallEvent::Failed { why, .. } if *why == reason))
-    }
-
-    fn times_of(&self, is_it: impl Fn(&InstanceEvent) -> bool) -> Vec<f64> {
-        self.instances.iter().filter(|(_, event)| is_it(event)).map(|(at, _)| *at).collect()
-    }
-}
-
-fn mean(values: impl Iterator<Item = f64>) -> f64 {
-    let (count, sum) = values.fold((0.0, 0.0), |(count, sum), value| (count + 1.0, sum + value));
-    sum / count
-}
-
-#[track_caller]
-fn assert_near(found: f64, predicted: f64) {
-    let off = (found / predicted - 1.0).abs();
-    assert!(off < 0.05, "{found} is {:.1}% off {predicted}", off * 100.0);
-}
-
-#[track_caller]
-fn assert_zero(found: f64) {
-    assert!(found.abs() < f64::EPSILON, "{found} is not 0");
-}
-
-/// Returns the RON text of the service graph `users → api → db`. `call` configures the call from
-/// `api` to `db`, and `db` configures the database.
-fn chain(rate: u32, call: &str, db: &str) -> String {
-    format!(
-        r#""users": (rate: "{rate}/s", depends_on: ["api"]),
-           "api": (workers: 10000, depends_on: {{"db": ({call})}}), "db": ({db})"#
-    )
-}
+use super::mesh_runs::{ALWAYS, Run, assert_near, assert_zero, chain, read, run, text};
 
 #[test]
 #[ignore = "slow"]
