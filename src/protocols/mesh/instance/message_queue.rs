@@ -102,16 +102,14 @@ impl Step<'_> {
         let settings = self.service.need(need);
         let fallback =
             settings.fallback.as_ref().and_then(|name| self.service.spec.needs.place(name));
-        // Without a healthy instance, a panic threshold, a fallback or `optional` lets messages pass.
         let mut instances = balancer.ready();
-        if instances == 0 {
-            instances = balancer.selectable();
-        }
-        if instances == 0 {
-            match fallback {
-                Some(fallback) => return self.consumer_workers(fallback),
-                None => instances = usize::from(settings.optional),
-            }
+        if instances == 0 && !self.out.has_rules_of_0_7() {
+            // A panic threshold, a fallback or `optional` still lets messages pass.
+            instances = match (balancer.selectable(), fallback) {
+                (0, Some(fallback)) => return self.consumer_workers(fallback),
+                (0, None) => usize::from(settings.optional),
+                (selectable, _) => selectable,
+            };
         }
         instances as u32 * self.callee(need).spec.workers
     }

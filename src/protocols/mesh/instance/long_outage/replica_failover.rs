@@ -89,7 +89,9 @@ impl Step<'_> {
     pub(super) fn send_log(&mut self, replica: Address) {
         // The successor no longer knows that it is the primary, perhaps because it lost its disk.
         // Without a response, it is promoted again.
-        if self.state.recovery.replication.failover.successor == Some(replica) {
+        if self.state.recovery.replication.failover.successor == Some(replica)
+            && !self.out.has_rules_of_0_7()
+        {
             return;
         }
         let is_primary = self.is_primary();
