@@ -90,7 +90,8 @@ pub struct Breaker {
     circuits: SmallMap<Option<Address>, Entry>,
     /// Number of changes of state in all circuits.
     generation: u32,
-    /// Whether the run must behave as it did up to 0.7.0, when late results counted too.
+    /// Whether the run must behave as it did up to 0.7.0, when late results counted too. Most
+    /// runs in which a circuit opens have some.
     pub(crate) has_rules_of_0_7: bool,
 }
 
@@ -204,12 +205,13 @@ impl Breaker {
     /// it changed.
     pub fn succeeded(&mut self, node: Address) -> Option<Circuit> {
         match self.state(node) {
-            State::CLOSED | State::Open { .. } => None,
+            State::CLOSED => None,
             State::Closed { .. } => {
                 self.set_failure_count(node, 0);
                 None
             }
-            State::HalfOpen => {
+            State::Open { .. } if !self.has_rules_of_0_7 => None,
+            State::Open { .. } | State::HalfOpen => {
                 self.change_state(node, State::CLOSED);
                 self.on.then_some(Circuit::Closed)
             }

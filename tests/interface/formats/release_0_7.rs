@@ -8,9 +8,9 @@ use super::stored;
 use crate::scratch::Scratch;
 use crate::share::share;
 
-fn assert_each_protocol_opens(file: &str, commands: usize) {
+fn assert_each_opens(file: &str, runs: usize, commands: usize) {
     let tokens = stored::read(file);
-    assert_eq!(tokens.lines().count(), 14);
+    assert_eq!(tokens.lines().count(), runs);
     for line in tokens.lines() {
         let (name, digest, replay) = stored::parse_token_line(line);
         let session = replay.open().unwrap_or_else(|error| panic!("{name}: {error}"));
@@ -22,14 +22,22 @@ fn assert_each_protocol_opens(file: &str, commands: usize) {
 #[test]
 #[ignore = "slow"]
 fn its_restarts_of_each_protocol_open_with_their_digests() {
-    assert_each_protocol_opens("35383d54/restart-tokens.txt", 2);
+    assert_each_opens("35383d54/restart-tokens.txt", 14, 2);
 }
 
 #[test]
 #[ignore = "slow"]
 fn its_runs_with_duplicated_messages_open_with_their_digests() {
-    assert_each_protocol_opens("35383d54/duplicate-tokens.txt", 0);
+    assert_each_opens("35383d54/duplicate-tokens.txt", 14, 0);
     stored::assert_run_opens("35383d54/duplicates-", "447f2cb80ea9b42c", 1);
+}
+
+/// Each of these runs has another digest under today's rules.
+#[test]
+#[ignore = "slow"]
+fn its_service_graphs_and_breakers_open_with_their_digests() {
+    assert_each_opens("35383d54/graph-tokens.txt", 18, 0);
+    assert_each_opens("35383d54/breaker-tokens.txt", 3, 0);
 }
 
 #[test]
