@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::circuit_breaker::{Breaker, BreakerDecision, Ending, Permit};
+use super::circuit_breaker::{Breaker, BreakerDecision, Permit};
 
 #[doc(hidden)]
 pub use crate::compat::types::mechanisms_load_balancer::*;
@@ -146,8 +146,8 @@ impl LoadBalancer {
     }
 
     /// Selects an instance that the circuit breaker allows, skipping `avoid` if there is an
-    /// alternative. `draw` returns a random number below its argument. The caller must pass the
-    /// permit to `finish` when the attempt ends.
+    /// alternative. `draw` returns a random number below its argument. When the attempt ends, the
+    /// caller must call `finish_request`, and return the permit to the breaker.
     pub(crate) fn select(
         &mut self,
         avoid: Option<Address>,
@@ -187,17 +187,11 @@ impl LoadBalancer {
         Err(CallFailure::BreakerOpen)
     }
 
-    /// Ends an attempt that `select` has started, for the balancer and for the breaker.
-    pub(crate) fn finish(
-        &mut self,
-        permit: Permit,
-        ending: Ending,
-        (breaker, now): (&mut Breaker, Instant),
-    ) {
-        if let Some(open) = self.outstanding.get_mut(&permit.node) {
+    /// Records that an attempt at an instance has ended.
+    pub(crate) fn finish_request(&mut self, instance: Address) {
+        if let Some(open) = self.outstanding.get_mut(&instance) {
             *open -= 1;
         }
-        breaker.finish(permit, ending, now);
     }
 
     /// Returns the number of requests in flight, if the policy counts them.

@@ -83,7 +83,8 @@ impl OpenRequest {
     /// ended already, so that the request was waiting for a retry.
     fn end_attempt(&mut self, service: &mut CalledService, ending: Ending, now: Instant) -> bool {
         if let Some(permit) = self.permit.take() {
-            service.copies.finish(permit, ending, (&mut service.breaker, now));
+            service.copies.finish_request(permit.node);
+            service.breaker.finish(permit, ending, now);
         } else if let Some(instance) = self.target {
             service.breaker.record_late(instance, ending, now);
         }

@@ -47,6 +47,7 @@ mod protocols {
     mod mesh;
     mod mesh_combinations;
     mod mesh_features;
+    mod mesh_interactions;
     mod mesh_recovery;
     mod mesh_runs;
     mod paxos;

@@ -35,6 +35,7 @@ pub struct ResolvedService {
     /// The dependencies in the order in which a request calls them, as indices into `needs`.
     pub(crate) call_order: Vec<usize>,
     /// The instances that download the update that this service publishes, in staged rollout order.
+    /// Those that an autoscaler may add belong to no stage.
     pub(crate) subscribers: Vec<Address>,
 }
 
@@ -89,6 +90,11 @@ impl ResolvedService {
 
     fn kind(&self, Kind(kind): Kind) -> Option<&KindSpec> {
         self.kinds.get(usize::from(kind).checked_sub(1)?)?.as_ref()
+    }
+
+    /// Returns the index of the dependency that is called if the one at index `need` fails.
+    pub(crate) fn fallback(&self, need: usize) -> Option<usize> {
+        self.spec.needs.place(self.need(need).fallback.as_ref()?)
     }
 
     /// Returns the configuration of the dependency at index `place`.
@@ -174,8 +180,8 @@ impl ServiceGraph {
             let subscribes = |it: &&ResolvedService| {
                 it.spec.updates.as_ref().is_some_and(|it| it.from == parts[place].name)
             };
-            parts[place].subscribers =
-                parts.iter().filter(subscribes).flat_map(ResolvedService::copies).collect();
+            let running = |part: &ResolvedService| part.copies().take(part.min_instances.into());
+            parts[place].subscribers = parts.iter().filter(subscribes).flat_map(running).collect();
         }
         ServiceGraph { parts, kinds, service_of_node, service_of_client, refreshes_caches: true }
     }
@@ -206,8 +212,7 @@ impl ServiceGraph {
         for _ in callers.clone() {
             for (index, part) in callers.clone() {
                 let through = |need: &usize| {
-                    let fallback =
-                        part.need(*need).fallback.as_ref().and_then(|it| part.spec.needs.place(it));
+                    let fallback = part.fallback(*need);
                     part.times(*need, kind).mean()
                         * (calls[part.needs[*need]]
                             + fallback.map_or(0.0, |it| calls[part.needs[it]]))

@@ -32,12 +32,12 @@ fn its_runs_with_duplicated_messages_open_with_their_digests() {
     stored::assert_run_opens("35383d54/duplicates-", "447f2cb80ea9b42c", 1);
 }
 
-/// Each of these runs has another digest under today's rules.
 #[test]
 #[ignore = "slow"]
 fn its_service_graphs_and_breakers_open_with_their_digests() {
     assert_each_opens("35383d54/graph-tokens.txt", 18, 0);
     assert_each_opens("35383d54/breaker-tokens.txt", 3, 0);
+    assert_each_opens("35383d54/full-pool-tokens.txt", 1, 0);
 }
 
 #[test]

@@ -2,27 +2,11 @@
 //!
 //! Nodes are numbered in file order. Times are in seconds.
 
-use faultlab::sim::{CallEvent, CallFailure, InstanceEvent, Outcome};
+use faultlab::sim::{CallEvent, CallFailure, InstanceEvent};
 
-use super::mesh_runs::{ALWAYS, Run, assert_near, assert_zero, chain, run};
-
-const USERS: &str = r#""users": (rate: "20/s", depends_on: {"api": (timeout: "2s")})"#;
-
-/// Formats a fault from its period and its text, in which `@name` stands for a service or instance.
-fn during(from: f64, to: f64, fault: &str) -> String {
-    let (before, rest) = fault.split_once('@').expect("it has a target");
-    let (name, after) = rest.split_at(rest.find([',', ')']).expect("the target ends"));
-    let [from, to] = [from, to].map(|seconds| (seconds * 1e3).round());
-    format!(r#"at: "{from}ms", until: "{to}ms", fault: {before}Node("{name}"){after}"#)
-}
-
-/// Asserts that every request since `from` got a complete and fresh response.
-#[track_caller]
-fn assert_serves(run: &Run, from: f64) {
-    let late = || run.requests.iter().filter(|request| request.began >= from);
-    let bad = late().filter(|request| request.outcome != Some(Outcome::Written)).count();
-    assert!(bad == 0 && late().count() > 20, "{bad} of {} requests", late().count());
-}
+use super::mesh_runs::{
+    ALWAYS, USERS, assert_near, assert_serves, assert_zero, chain, during, run,
+};
 
 #[test]
 #[ignore = "slow"]

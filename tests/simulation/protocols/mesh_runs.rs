@@ -139,3 +139,21 @@ pub fn chain(rate: u32, call: &str, db: &str) -> String {
            "api": (workers: 10000, depends_on: {{"db": ({call})}}), "db": ({db})"#
     )
 }
+
+pub const USERS: &str = r#""users": (rate: "20/s", depends_on: {"api": (timeout: "2s")})"#;
+
+/// Formats a fault from its period and its text, in which `@name` stands for a service or instance.
+pub fn during(from: f64, to: f64, fault: &str) -> String {
+    let (before, rest) = fault.split_once('@').expect("it has a target");
+    let (name, after) = rest.split_at(rest.find([',', ')']).expect("the target ends"));
+    let [from, to] = [from, to].map(|seconds| (seconds * 1e3).round());
+    format!(r#"at: "{from}ms", until: "{to}ms", fault: {before}Node("{name}"){after}"#)
+}
+
+/// Asserts that every request since `from` got a complete and fresh response.
+#[track_caller]
+pub fn assert_serves(run: &Run, from: f64) {
+    let late = || run.requests.iter().filter(|request| request.began >= from);
+    let bad = late().filter(|request| request.outcome != Some(Outcome::Written)).count();
+    assert!(bad == 0 && late().count() > 20, "{bad} of {} requests", late().count());
+}

@@ -42,7 +42,7 @@ impl Step<'_> {
     pub fn on_approval_request(&mut self, from: Address, call: u32, part: u16, instances: u16) {
         let part = &self.mesh.layout.parts[usize::from(part)];
         let is_harmful =
-            self.service.spec.guards.contains(&part.name) && instances >= part.spec.copies;
+            self.service.spec.guards.contains(&part.name) && instances >= part.min_instances;
         if is_harmful && !self.out.hits_bug() {
             self.out.note(ProtocolEvent::Other(COMMAND_REJECTED, [0; 2]));
             return self.out.send(from, Message::Answer { call, with: Answer::Failed });

@@ -92,11 +92,12 @@ impl Step<'_> {
         if self.state.stopped {
             return;
         }
+        let workers = self.state.workers(self.service);
         let (state, now) = (&mut self.state.autoscaler, self.out.monotonic());
         let loads = mem::take(&mut state.loads);
         let busy = loads.values().map(|load| load.0).sum();
         let active = loads.values().filter(|load| load.1).count() as u64;
-        let needed = desired_instances(spec, self.service.spec.workers, busy, active);
+        let needed = desired_instances(spec, workers, busy, active);
         let needed =
             needed.clamp(self.service.min_instances.into(), self.service.spec.copies.into());
         let recent = &mut state.recommendations;

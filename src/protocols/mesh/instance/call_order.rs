@@ -83,13 +83,15 @@ impl Step<'_> {
 
     /// Handles the final result of a call, after all its attempts.
     pub(super) fn on_call_finished(&mut self, last: Attempt, result: Result<Answer, CallFailure>) {
-        let (id, settings) = (last.job, self.service.need(last.dependency));
+        let id = last.job;
         let service = Address::Node(self.callee(last.dependency).first);
         let Some(job) = self.state.jobs.get_mut(&id) else { return };
         job.calls_in_flight -= 1;
         let is_request = job.request.origin.is_request();
-        let fallback =
-            settings.fallback.as_ref().and_then(|name| self.service.spec.needs.place(name));
+        let is_within_depth = |need: &usize| {
+            self.service.need(*need).max_depth.is_none_or(|most| job.request.depth < most)
+        };
+        let fallback = self.service.fallback(last.dependency).filter(is_within_depth);
         let answer = match (result, fallback) {
             (Ok(answer), _) => answer,
             (Err(_), Some(fallback)) if is_request => {

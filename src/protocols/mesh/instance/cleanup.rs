@@ -39,6 +39,9 @@ impl Step<'_> {
     pub(super) fn end_attempt(&mut self, id: u32, end: AttemptEnd) -> Option<Attempt> {
         let attempt = self.state.attempts.remove(&id)?;
         self.disarm_attempt(id, attempt, end);
+        if let Some(instance) = attempt.sent_to() {
+            self.state.lines[attempt.dependency].balancer.finish_request(instance);
+        }
         // The connection goes to the next attempt at once, so the breaker must know the result first.
         if self.out.has_rules_of_0_7() && end != AttemptEnd::Cancelled {
             self.end_use_of_pool(id, attempt, end);
@@ -87,8 +90,7 @@ impl Step<'_> {
             AttemptEnd::Error | AttemptEnd::TimedOut => Ending::Failed,
             AttemptEnd::Cancelled | AttemptEnd::Lost => Ending::Abandoned,
         };
-        let dependency = &mut self.state.lines[attempt.dependency];
-        dependency.balancer.finish(permit, ending, (&mut dependency.breaker, self.out.monotonic()));
+        self.state.lines[attempt.dependency].breaker.finish(permit, ending, self.out.monotonic());
     }
 
     /// Takes an attempt out of the pool's queue, or passes its connection on: to its job if that
@@ -148,9 +150,7 @@ impl Step<'_> {
 
     /// Releases what a request that has been started holds besides its job.
     pub(super) fn release_request(&mut self, origin: WorkOrigin) {
-        if origin.has_caller() {
-            self.free_connection(origin);
-        }
+        self.free_connection(origin);
         if origin.needs_worker() {
             self.free_worker();
         }

@@ -44,6 +44,9 @@ impl<'a> Step<'a> {
     /// possible. Returns `false` if a new one would exceed `max_connections`.
     pub(super) fn accept_connection(&mut self, origin: WorkOrigin) -> bool {
         let Some(limit) = self.service.spec.max_connections else { return true };
+        if !self.state.is_counted(origin, self.service) {
+            return true;
+        }
         let (open, now) = (&mut self.state.connections, self.out.monotonic());
         for idle in open.idle.values_mut() {
             while idle.pop_front_if(|closes| *closes <= now).is_some() {}
@@ -66,7 +69,7 @@ impl<'a> Step<'a> {
     /// Returns a finished request's connection to its caller's pool. External clients have no pool,
     /// so their connections are closed.
     pub(super) fn free_connection(&mut self, origin: WorkOrigin) {
-        if self.service.spec.max_connections.is_none() {
+        if !self.state.is_counted(origin, self.service) {
             return;
         }
         self.state.connections.in_use -= 1;

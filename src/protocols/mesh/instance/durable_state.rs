@@ -17,7 +17,7 @@ pub enum DiskWrite {
     /// Records whether the disk holds a faulty software update, which crashes the instance at every
     /// start.
     BadUpdate(bool),
-    /// Records a promotion, a demotion, or that a release was published or withdrawn.
+    /// Records the state of replication, of a restore and of a release.
     Role(StoredRole),
 }
 

@@ -101,10 +101,7 @@ impl<'a> Step<'a> {
     pub(super) fn is_probe(&self, origin: WorkOrigin) -> bool {
         match origin {
             WorkOrigin::User(call, _) => matches!(call.client, Address::Monitor(_)),
-            WorkOrigin::Instance(caller, ..) => {
-                caller == self.state.me && !self.service.callers.contains(&caller)
-            }
-            _ => false,
+            _ => self.state.is_own_request(origin, self.service),
         }
     }
 

@@ -104,9 +104,7 @@ impl Step<'_> {
         let Some(request) = self.state.jobs.get(&job).map(|job| job.request) else { return };
         let origin = request.origin;
         let is_request = matches!(origin, WorkOrigin::Instance(..) | WorkOrigin::User(..));
-        // A probe changes no data.
-        let is_probe = self.is_probe(origin);
-        if is_request && !is_probe {
+        if is_request && !self.is_probe(origin) {
             self.count_write();
         }
         let answer = if matches!(origin, WorkOrigin::QueuedProbe(..)) {
@@ -115,7 +113,7 @@ impl Step<'_> {
         {
             Some(Answer::Failed)
         } else if is_request && self.service.spec.message_queue.is_some() {
-            Some(if is_probe { Answer::Whole } else { self.enqueue(request) })
+            Some(self.enqueue(request))
         } else {
             self.look_up_cache()
         };
@@ -130,7 +128,11 @@ impl Step<'_> {
     pub(super) fn complete_job(&mut self, id: u32, result: Result<Answer, (usize, CallFailure)>) {
         let Some(job) = self.end_job(id) else { return };
         let (origin, answer) = (job.request.origin, result.unwrap_or(Answer::Failed));
-        if job.next_step > 0 && answer.serves() {
+        // A probe or a lease renewal may call only dependencies whose responses are not cached.
+        let fills_cache = origin.is_request()
+            || origin == WorkOrigin::CacheRevalidation
+            || self.out.has_rules_of_0_7();
+        if fills_cache && job.next_step > 0 && answer.serves() {
             self.update_cache(origin);
         }
         match origin {

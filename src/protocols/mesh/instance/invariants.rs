@@ -17,8 +17,8 @@ pub(in crate::protocols::mesh) fn first_broken(
     if !state.queue.is_empty() && state.busy < state.workers(service) {
         return Some("no request waits while a worker is free");
     }
-    let connections = accepted().filter(|origin| origin.has_caller()).count();
-    if service.spec.max_connections.is_some() && connections != state.connections.in_use as usize {
+    let connections = accepted().filter(|origin| state.is_counted(*origin, service)).count();
+    if connections != state.connections.in_use as usize {
         return Some("each accepted connection in use has a request");
     }
     let is_running = |probe: u32| {

@@ -45,6 +45,9 @@ impl Step<'_> {
     pub(super) fn start_after_repair(&mut self) {
         if self.service.spec.startup > Span::ZERO && self.state.phase != Phase::Standby {
             self.enter_starting_phase(Span::ZERO);
+        } else if self.state.is_serving() && !self.out.has_rules_of_0_7() {
+            self.deliver_messages();
+            self.request_missing_lease();
         }
     }
 
@@ -110,7 +113,12 @@ impl Step<'_> {
         state.restarts += 1;
         self.report_event(InstanceEvent::Restarted(why));
         self.reset_connections();
-        self.announce_leaving();
+        if backoff + self.service.spec.startup > Span::ZERO || self.out.has_rules_of_0_7() {
+            self.announce_leaving();
+        } else {
+            // The announcement could arrive after the new process's first health report.
+            self.disconnect_from_dependencies();
+        }
         self.abandon_work();
         self.empty_cache();
         self.enter_starting_phase(backoff.min(BACKOFF_MAX));

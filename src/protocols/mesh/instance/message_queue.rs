@@ -43,6 +43,8 @@ struct Delivery {
     /// Whether the consumer responded to this delivery with an error. That consumer is then free to
     /// take another message.
     has_failed: bool,
+    /// Whether an attempt has failed at a consumer, even if a later one is never sent.
+    was_attempted: bool,
 }
 
 /// The unacknowledged messages of a queue.
@@ -78,12 +80,17 @@ impl Step<'_> {
         self.deliver_messages();
     }
 
-    /// Stores a producer's message, and returns the response to the producer.
+    /// Stores a producer's message, and returns the response to the producer. A probe gets the same
+    /// response, but is not stored.
     pub(super) fn enqueue(&mut self, request: Request) -> Answer {
-        let backlog = &mut self.state.backlog;
-        if self.service.spec.message_queue.as_ref().is_some_and(|it| backlog.len() >= it.capacity) {
+        let queue = self.service.spec.message_queue.as_ref();
+        if queue.is_some_and(|queue| self.state.backlog.len() >= queue.capacity) {
             return Answer::Busy;
         }
+        if self.is_probe(request.origin) {
+            return Answer::Whole;
+        }
+        let backlog = &mut self.state.backlog;
         backlog.last_id += 1;
         let (id, enqueued_at) = (backlog.last_id, self.out.monotonic());
         let (kind, depth) = (request.origin.kind(), request.depth);
@@ -96,28 +103,34 @@ impl Step<'_> {
         Answer::Whole
     }
 
+    /// Returns the index of the first dependency that messages are delivered to.
+    fn first_consumer(&self) -> usize {
+        let mut order = self.service.call_order.iter().copied();
+        let called = order.find(|need| !self.service.need(*need).times.is_never());
+        if self.out.has_rules_of_0_7() { 0 } else { called.unwrap_or(0) }
+    }
+
     /// Counts the workers that can take messages for the consumer at index `need`.
     fn consumer_workers(&self, need: usize) -> u32 {
         let balancer = &self.state.lines[need].balancer;
         let settings = self.service.need(need);
-        let fallback =
-            settings.fallback.as_ref().and_then(|name| self.service.spec.needs.place(name));
         let mut instances = balancer.ready();
         if instances == 0 && !self.out.has_rules_of_0_7() {
             // A panic threshold, a fallback or `optional` still lets messages pass.
-            instances = match (balancer.selectable(), fallback) {
+            instances = match (balancer.selectable(), self.service.fallback(need)) {
                 (0, Some(fallback)) => return self.consumer_workers(fallback),
                 (0, None) => usize::from(settings.optional),
                 (selectable, _) => selectable,
             };
         }
-        instances as u32 * self.callee(need).spec.workers
+        instances as u32 * self.state.lines[need].workers.unwrap_or(self.callee(need).spec.workers)
     }
 
     /// Delivers waiting messages to the consumers, up to the limit on messages in flight.
     pub(super) fn deliver_messages(&mut self) {
         let Some(spec) = &self.service.spec.message_queue else { return };
-        let workers = self.consumer_workers(0).div_ceil(self.service.spec.copies.into());
+        let workers =
+            self.consumer_workers(self.first_consumer()).div_ceil(self.service.spec.copies.into());
         let in_flight_limit = spec.max_in_flight.unwrap_or(workers + self.state.backlog.failed);
         let now = self.out.monotonic();
         let backlog = &self.state.backlog;
@@ -144,7 +157,13 @@ impl Step<'_> {
             }
             let origin = WorkOrigin::QueueDelivery(message.id, message.kind);
             let job = self.create_job(Request { origin, deadline: None, depth: message.depth });
-            let delivery = Delivery { message, job, is_received: true, has_failed: false };
+            let delivery = Delivery {
+                message,
+                job,
+                is_received: true,
+                has_failed: false,
+                was_attempted: false,
+            };
             self.state.backlog.in_flight.insert(message.id, delivery);
             // Start the delivery from a zero-delay timer. If it started here and finished at once,
             // it would call `deliver_messages` recursively.
@@ -177,6 +196,15 @@ impl Step<'_> {
         }
     }
 
+    /// Records the failure of one attempt to deliver message `id`.
+    pub(super) fn on_delivery_attempt_failed(&mut self, id: u64, why: CallFailure) {
+        if let Some(delivery) = self.state.backlog.in_flight.get_mut(&id)
+            && !self.out.has_rules_of_0_7()
+        {
+            delivery.was_attempted |= matches!(why, CallFailure::Error | CallFailure::Timeout);
+        }
+    }
+
     /// Handles the result of delivering message `id` to the consumers. `failure` is `None` on
     /// success.
     pub(super) fn on_delivery_result(&mut self, id: u64, failure: Option<CallFailure>) {
@@ -188,7 +216,9 @@ impl Step<'_> {
             // mark it as not received and retry soon. This holds only for a delivery of one call:
             // with several calls, another one may have received the message.
             Some(why)
-                if why != CallFailure::Error && is_one_call(self.service, delivery.message) =>
+                if why != CallFailure::Error
+                    && !delivery.was_attempted
+                    && is_one_call(self.service, delivery.message) =>
             {
                 delivery.is_received = false;
                 self.arm(Timer::VisibilityTimeout(id), POLL_INTERVAL);
@@ -214,7 +244,7 @@ impl Step<'_> {
     /// Returns an unacknowledged message to the queue, or dead-letters it.
     pub(super) fn make_visible(&mut self, id: u64) {
         let Some(spec) = &self.service.spec.message_queue else { return };
-        let Some(Delivery { mut message, job, is_received, has_failed }) =
+        let Some(Delivery { mut message, job, is_received, has_failed, .. }) =
             self.state.backlog.in_flight.remove(&id)
         else {
             return;

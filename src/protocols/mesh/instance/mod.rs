@@ -30,7 +30,7 @@ use crate::sim::{Address, CallId, Event, Outbox, ProbeKind, Span};
 /// Each process of an instance numbers its calls from another multiple of this, so that a response
 /// to the previous process cannot answer a new call.
 const IDS_PER_PROCESS: u32 = 10_000_000;
-/// Number of processes after which the numbers repeat. It leaves the last one room for a long run.
+/// Number of processes after which the numbers repeat. The last one can still run for long.
 const PROCESSES_MAX: u32 = 300;
 
 /// The context for handling one event.
@@ -67,6 +67,7 @@ impl<'a> Step<'a> {
         self.boot_cache(is_restart);
         self.boot_autoscaler();
         self.boot_process(is_restart);
+        self.boot_crash_loop(disk);
         self.recover_messages(disk);
         self.boot_recovery(is_restart, disk);
     }

@@ -217,6 +217,9 @@ impl Step<'_> {
     fn on_attempt_failed(&mut self, attempt: Attempt, why: CallFailure) {
         let service = Address::Node(self.callee(attempt.dependency).first);
         self.out.trace(CallEvent::Failed { service, instance: attempt.sent_to(), why });
+        if let Some(WorkOrigin::QueueDelivery(message, _)) = self.attempt_origin(attempt) {
+            self.on_delivery_attempt_failed(message, why);
+        }
         let twin_is_open =
             attempt.hedge_partner.is_some_and(|other| self.state.attempts.contains_key(&other));
         let Some(origin) = self.attempt_origin(attempt).filter(|_| !twin_is_open) else { return };

@@ -52,6 +52,11 @@ impl Step<'_> {
         let has_withdraw_delay = *check.holds.0.end() > Span::ZERO;
         let missed = if well { 0 } else { self.state.standing.failed_checks.saturating_add(1) };
         self.state.standing.failed_checks = missed;
+        // A failure below the threshold must not start the `restore_delay`.
+        let is_tolerated = missed < check.misses && self.state.standing.is_healthy;
+        if !well && !has_withdraw_delay && is_tolerated && !self.out.has_rules_of_0_7() {
+            return;
+        }
         // With a `withdraw_delay`, the instance counts its own failed health checks, and stays
         // healthy until `check.misses` fail in a row. Otherwise its callers do the counting.
         let well = well || (has_withdraw_delay && missed < check.misses);

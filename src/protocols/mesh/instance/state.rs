@@ -221,6 +221,8 @@ pub struct DependencyState {
     /// The retry policy and budget.
     pub retry: Retry,
     pub breaker: Breaker,
+    /// For a queue's consumer, its number of workers if operators have changed it.
+    pub workers: Option<u32>,
 }
 
 impl DependencyState {
@@ -233,6 +235,7 @@ impl DependencyState {
             waiting: VecDeque::new(),
             retry: need.retry(),
             breaker: need.breaker(),
+            workers: None,
         }
     }
 }
@@ -319,6 +322,19 @@ impl State {
 
     pub(crate) fn is_serving(&self) -> bool {
         self.phase == Phase::Running && !self.stopped && !self.recovery.is_in_crash_loop()
+    }
+
+    /// Returns whether a request comes from this instance's own health check.
+    pub(crate) fn is_own_request(&self, origin: WorkOrigin, service: &ResolvedService) -> bool {
+        origin.instance() == Some(self.me) && !service.callers.contains(&self.me)
+    }
+
+    /// Returns whether a request counts towards `max_connections`. The health check's does not, or
+    /// the callers' idle connections could keep the instance out of rotation.
+    pub(crate) fn is_counted(&self, origin: WorkOrigin, service: &ResolvedService) -> bool {
+        service.spec.max_connections.is_some()
+            && origin.has_caller()
+            && !self.is_own_request(origin, service)
     }
 
     pub(crate) fn workers(&self, part: &ResolvedService) -> u32 {

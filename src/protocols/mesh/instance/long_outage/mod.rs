@@ -119,6 +119,8 @@ pub(crate) struct Recovery {
     impairments: Vec<&'static str>,
     /// The number of workers, if operators have changed it.
     pub workers: Option<u32>,
+    /// When the restore that is under way will be finished.
+    restored_at: Option<Instant>,
     /// Number of consecutive failed lease renewals.
     failed_renewals: u32,
     response: operator_actions::IncidentResponse,
@@ -127,11 +129,13 @@ pub(crate) struct Recovery {
     rollout: staged_updates::Rollout,
 }
 
-/// The decisions that an instance keeps on disk, because nobody would repeat them after a restart.
+/// What an instance keeps on disk, because nobody would tell it again after a restart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct StoredRole {
     failover: replica_failover::FailoverState,
+    position: Option<replica_failover::Position>,
     has_diverged: bool,
+    restored_at: Option<Instant>,
     release: staged_updates::ReleaseState,
 }
 
@@ -139,7 +143,9 @@ impl Recovery {
     fn role(&self) -> StoredRole {
         StoredRole {
             failover: self.replication.failover,
+            position: self.replication.fetched,
             has_diverged: self.has_impairment(DIVERGED),
+            restored_at: self.restored_at,
             release: self.rollout.release,
         }
     }
@@ -158,13 +164,19 @@ impl Recovery {
 }
 
 impl Step<'_> {
+    pub(super) fn boot_crash_loop(&mut self, disk: Option<&DiskContents>) {
+        self.set_impaired(CRASH_LOOP, disk.is_some_and(|disk| disk.has_bad_update));
+    }
+
     pub(super) fn boot_recovery(&mut self, is_restart: bool, disk: Option<&DiskContents>) {
         let role = disk.map(|disk| disk.role).unwrap_or_default();
-        self.set_impaired(CRASH_LOOP, disk.is_some_and(|disk| disk.has_bad_update));
         self.schedule_action();
         self.boot_lease(is_restart);
-        self.boot_replication(role.failover);
+        self.boot_replication(role.failover, role.position);
         self.set_impaired(DIVERGED, role.has_diverged);
+        if let Some(end) = role.restored_at {
+            self.restore_until(end);
+        }
         self.boot_updates(role.release);
     }
 

@@ -23,12 +23,13 @@ pub(super) struct IncidentResponse {
 pub(super) type ReceivedActions = BTreeSet<(Address, u8)>;
 
 /// Returns whether `later` sets what `earlier` sets.
-const fn overrides(later: Action, earlier: Action) -> bool {
-    matches!(
-        (later, earlier),
+fn overrides(later: &ActionSpec, earlier: &ActionSpec) -> bool {
+    let is_same_setting = matches!(
+        (later.does, earlier.does),
         (Action::Pause | Action::Resume, Action::Pause | Action::Resume)
             | (Action::Workers(_), Action::Workers(_))
-    )
+    );
+    is_same_setting && later.on == earlier.on
 }
 
 impl<'a> Step<'a> {
@@ -64,6 +65,18 @@ impl<'a> Step<'a> {
         for instance in self.mesh.layout.instances(&action.on) {
             self.out.send(instance, Message::Control(Control::Action(index)));
         }
+        // A queue delivers as many messages at once as its consumer has workers.
+        if matches!(action.does, Action::Workers(_)) && !self.out.has_rules_of_0_7() {
+            for service in &self.mesh.layout.parts {
+                if service.spec.message_queue.is_some()
+                    && service.spec.needs.get(&action.on).is_some()
+                {
+                    for queue in service.copies() {
+                        self.out.send(queue, Message::Control(Control::Action(index)));
+                    }
+                }
+            }
+        }
         self.state.recovery.response.next += 1;
         self.schedule_action();
     }
@@ -76,7 +89,7 @@ impl<'a> Step<'a> {
         let received = &mut self.state.recovery.received_actions;
         received.insert((operators, index));
         let mut later = received.range((operators, index + 1)..=(operators, u8::MAX));
-        if later.any(|(_, other)| overrides(actions[usize::from(*other)].does, action.does)) {
+        if later.any(|(_, other)| overrides(&actions[usize::from(*other)], action)) {
             return;
         }
         match action.does {
@@ -90,6 +103,12 @@ impl<'a> Step<'a> {
                     self.deliver_messages();
                 }
             }
+            Action::Workers(workers) if action.on != self.service.name => {
+                if let Some(consumer) = self.service.spec.needs.place(&action.on) {
+                    self.state.lines[consumer].workers = Some(workers);
+                    self.deliver_messages();
+                }
+            }
             Action::Workers(workers) => {
                 self.state.recovery.workers = Some(workers);
                 self.start_queued();
@@ -97,9 +116,9 @@ impl<'a> Step<'a> {
             Action::Restore(duration) => {
                 let is_damaged = self.state.recovery.has_impairment(DIVERGED)
                     || self.state.recovery.has_impairment(CRASH_LOOP);
-                if is_damaged && self.set_impaired(RESTORING, true) {
+                if is_damaged && self.state.recovery.restored_at.is_none() {
                     let duration = duration.sample(|range| self.out.draw(range));
-                    self.arm(Timer::Recovery(RecoveryTimer::Restored), duration);
+                    self.restore_until(self.out.monotonic() + duration);
                 }
             }
             Action::Promote => self.request_failback(),
@@ -107,7 +126,14 @@ impl<'a> Step<'a> {
         }
     }
 
+    pub(super) fn restore_until(&mut self, end: Instant) {
+        self.state.recovery.restored_at = Some(end);
+        self.set_impaired(RESTORING, true);
+        self.arm(Timer::Recovery(RecoveryTimer::Restored), end.since(self.out.monotonic()));
+    }
+
     pub(super) fn finish_restore(&mut self) {
+        self.state.recovery.restored_at = None;
         self.set_impaired(RESTORING, false);
         self.set_impaired(DIVERGED, false);
         if self.set_impaired(CRASH_LOOP, false) {

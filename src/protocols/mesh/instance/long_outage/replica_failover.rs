@@ -20,7 +20,15 @@ pub(super) struct Replication {
     as_of: Instant,
     /// When this replica last applied entries from the primary's log.
     applied_at: Instant,
+    /// Where a replica was after its last fetch.
+    pub fetched: Option<Position>,
     pub failover: FailoverState,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Position {
+    writes: u32,
+    as_of: Instant,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -44,11 +52,11 @@ impl Step<'_> {
         self.state.recovery.replication.writes = writes.saturating_add(self.is_primary().into());
     }
 
-    pub(super) fn boot_replication(&mut self, stored: FailoverState) {
+    pub(super) fn boot_replication(&mut self, stored: FailoverState, fetched: Option<Position>) {
         let now = self.out.true_time();
-        let writes = stored.promoted_log_length.unwrap_or(0);
+        let Position { writes, as_of } = fetched.unwrap_or(Position { writes: 0, as_of: now });
         self.state.recovery.replication =
-            Replication { writes, as_of: now, applied_at: now, failover: stored };
+            Replication { writes, as_of, applied_at: now, fetched, failover: stored };
         if stored.successor.is_some() {
             // Its stranded writes were reported when it was demoted.
             self.report_event(InstanceEvent::Demoted { stranded: 0 });
@@ -60,6 +68,7 @@ impl Step<'_> {
             self.report_event(InstanceEvent::Promoted);
         } else {
             self.arm_failover();
+            self.check_lag(spec);
         }
     }
 
@@ -113,6 +122,8 @@ impl Step<'_> {
         };
         self.state.recovery.replication.writes = writes;
         self.apply_log(spec, as_of);
+        let state = &mut self.state.recovery.replication;
+        state.fetched = Some(Position { writes, as_of: state.as_of });
         self.arm_failover();
     }
 
@@ -190,6 +201,7 @@ impl Step<'_> {
         let (state, now) = (&mut self.state.recovery.replication, self.out.true_time());
         if state.failover.promoted_log_length.take().is_some() {
             (state.as_of, state.applied_at) = (now, now);
+            state.fetched = Some(Position { writes: state.writes, as_of: now });
             self.report_event(InstanceEvent::Demoted { stranded: 0 });
             self.arm_failover();
         }

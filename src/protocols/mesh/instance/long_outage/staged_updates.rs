@@ -75,7 +75,7 @@ impl Step<'_> {
             (u64::from(stage.as_ppm()) * subscribers.len() as u64).div_ceil(1_000_000) as usize
         });
         let stage = sizes.into_iter().find(|size| state.loaded.len() < *size);
-        let is_eligible = subscribers[..stage.unwrap_or(subscribers.len())].contains(&subscriber);
+        let is_eligible = stage.is_none_or(|size| subscribers[..size].contains(&subscriber));
         let is_published = state.release == ReleaseState::Published;
         if is_published && is_eligible && !state.loaded.contains(&subscriber) {
             self.out.send(subscriber, Message::Control(Control::Update));
