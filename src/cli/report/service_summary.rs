@@ -202,6 +202,15 @@ impl Services {
             Recovery::NotRecovered if has_ended => Some(
                 "Not recovered by the end of the run, although the fault had ended.".to_owned(),
             ),
+            Recovery::Unconfirmed => {
+                Some("Too few requests followed the fault to show a full recovery.".to_owned())
+            }
+            Recovery::AfterFault(time) if time >= Span::secs(1) && self.levels.faults.len() > 1 => {
+                Some(format!(
+                    "The slowest recovery took {} after a fault ended.",
+                    text::seconds(time)
+                ))
+            }
             late @ Recovery::AfterFault(time) if time >= Span::secs(1) => {
                 Some(format!("{}.", capitalised(&text::recovery(late))))
             }

@@ -28,7 +28,7 @@ impl Levels {
     /// Returns a sort key for a group of requests that is greater the worse the fault affected it.
     pub(crate) fn impact_key(level: &GroupServiceLevel) -> impl Ord + use<> {
         let success = level.during.success_rate().map_or(u32::MAX, crate::sim::Rate::as_ppm);
-        (level.recovery == Recovery::NotRecovered, Reverse(success))
+        (level.recovery.is_outstanding(), Reverse(success))
     }
 
     /// Returns the service levels of the group of requests that the fault affected most. Returns
@@ -44,7 +44,7 @@ impl Levels {
 
     /// Returns whether the service levels have not yet recovered to their values before the fault.
     pub(crate) fn is_degraded(&self) -> bool {
-        self.measured.overall().recovery == Recovery::NotRecovered
+        self.measured.overall().recovery.is_outstanding()
     }
 
     /// Returns the result for the first SLO objective that the run misses, if any.

@@ -4,11 +4,14 @@
 //! A [`Recorder`] collects the requests from a trace, and [`Recorder::levels`] measures them.
 //! `docs/service-levels.md` describes the objectives.
 
+mod degradation;
 mod objectives;
 mod queues;
 mod recorder;
 mod recovery;
 mod stats;
+#[cfg(test)]
+mod tests;
 
 use std::ops::Range;
 
@@ -56,11 +59,17 @@ struct Request {
     latency: Span,
     state: State,
     phase: Phase,
+    /// The index of the fault period to which any harm is due. `recovery::analyse` sets it.
+    period: usize,
 }
 
 impl Request {
     const fn is_success(&self) -> bool {
         matches!(self.state, State::Complete | State::Partial)
+    }
+
+    const fn is_failure(&self) -> bool {
+        matches!(self.state, State::Failed | State::Overdue)
     }
 
     /// Returns the request as an objective with the latency limit `within` sees it. It has failed
@@ -110,6 +119,8 @@ pub(crate) struct GroupServiceLevel {
     /// For each period in which a fault was active, the start time of the last degraded (failed,
     /// partial or slow) request, if any.
     degraded_until: Vec<Option<Instant>>,
+    /// Whether the last requests of some kind and source in the group all failed.
+    is_partly_down: bool,
 }
 
 /// The success rates, latencies and recovery times of a run, measured up to a given time.
@@ -154,6 +165,7 @@ impl ServiceLevels {
                 after,
                 recovery: streams().map(|it| it.recovery).max().unwrap_or(unknown),
                 degraded_until: (0..faults.len()).map(last).collect(),
+                is_partly_down: streams().any(|stream| stream.is_down),
             }
         };
         let levels = groups.iter().map(level).collect();

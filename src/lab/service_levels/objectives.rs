@@ -187,23 +187,18 @@ impl ServiceLevels {
                 (timely.succeeded * 1_000_000 / period.end.since(period.start).0.max(1)) as u32,
             )
         });
-        // Compute each latency percentile twice, with and without the failed requests, and use the
-        // higher value. Omitting timeouts, or including requests that failed fast, could each make
-        // the latency look better than it was.
-        let decided = window.iter().filter(|request| request.state != State::Pending);
-        let mut waits: Vec<Span> = decided.map(|request| request.latency).collect();
-        let p50 = stats.p50.max(percentile(&mut waits, 50)).map(Value::Time);
-        let p99 = stats.p99.max(percentile(&mut waits, 99)).map(Value::Time);
+        let [p50, p99] = [50, 99].map(|percent| latency(&window, percent).map(Value::Time));
         let [success, complete] =
             [timely.success_rate(), timely.complete_rate()].map(|rate| rate.map(Value::Rate));
         let (rate, time) = (Value::Rate, Value::Time);
-        let recovery = self.recovery_time(level);
+        let recovery = self.recovery_time(level, objectives.recovery);
+        let recovered = self.successes_since_recovery(level);
         let rows = [
             (Indicator::Success, objectives.success.map(rate), success, timely.requests),
             (Indicator::Complete, objectives.complete.map(rate), complete, timely.requests),
             (Indicator::P50, objectives.p50.map(time), p50, stats.succeeded),
             (Indicator::P99, objectives.p99.map(time), p99, stats.succeeded),
-            (Indicator::Recovery, objectives.recovery.map(time), recovery, stats.requests),
+            (Indicator::Recovery, objectives.recovery.map(time), recovery, recovered),
             (
                 Indicator::Goodput,
                 objectives.goodput.map(Value::PerSecond),
@@ -218,7 +213,11 @@ impl ServiceLevels {
                 let status = Status::of(measured.filter(|_| !is_cut_short), target, support);
                 let is_count = matches!(target, Value::Rate(_) | Value::PerSecond(_));
                 let (name, within) = (name.to_owned(), objectives.within.filter(|_| is_count));
-                let requests = if is_count { timely.requests } else { stats.requests };
+                let requests = match (indicator, status) {
+                    _ if is_count => timely.requests,
+                    (Indicator::Recovery, Status::TooFewRequests) => support,
+                    _ => stats.requests,
+                };
                 let window = period.clone().filter(|_| indicator != Indicator::Recovery);
                 Some(ObjectiveResult {
                     name,
@@ -260,17 +259,52 @@ impl ServiceLevels {
         window
     }
 
+    /// Counts the successes that show a group's recovery: those since its last degraded request, or
+    /// else since the first fault began.
+    fn successes_since_recovery(&self, level: &GroupServiceLevel) -> u64 {
+        if level.is_partly_down || level.recovery.is_outstanding() {
+            return 0;
+        }
+        let degraded_until = level.degraded_until.iter().copied().max().flatten();
+        let is_evidence = |request: &&Request| {
+            level.group.contains(request.source, request.kind)
+                && request.is_success()
+                && Some(request.start) > degraded_until
+                && (request.phase != Phase::Before || self.faults.is_empty())
+        };
+        self.requests.iter().filter(is_evidence).count() as u64
+    }
+
     /// Returns the time that a group of requests took to recover, measured from the end of the
     /// fault. If the fault never ends, the time is measured from its start.
-    fn recovery_time(&self, level: &GroupServiceLevel) -> Option<Value> {
-        let lasting = self.faults.last().filter(|period| period.end.is_none());
-        let from_start = lasting.zip(level.degraded_until.last().copied().flatten());
-        let from_start = from_start.map_or(Span::ZERO, |(period, at)| at.since(period.start));
+    fn recovery_time(&self, level: &GroupServiceLevel, target: Option<Span>) -> Option<Value> {
+        let periods = self.faults.iter().zip(&level.degraded_until);
+        let overruns = periods.filter_map(|(period, until)| {
+            Some((*until)?.since(period.end.unwrap_or(period.start)))
+        });
+        let overrun = overruns.max().unwrap_or_default();
         match level.recovery {
-            Recovery::Unknown => None,
-            Recovery::Unaffected | Recovery::DuringFault(_) => Some(Value::Time(from_start)),
-            Recovery::AfterFault(time) => Some(Value::Time(time.max(from_start))),
             Recovery::NotRecovered => Some(Value::Never),
+            // The true time is unknown, but one stream may have missed the target already.
+            Recovery::Unconfirmed if Some(overrun) <= target => None,
+            Recovery::Unknown => None,
+            Recovery::Unaffected if level.is_partly_down => None,
+            Recovery::Unaffected | Recovery::DuringFault(_) | Recovery::Unconfirmed => {
+                Some(Value::Time(overrun))
+            }
+            Recovery::AfterFault(time) => Some(Value::Time(time.max(overrun))),
         }
     }
+}
+
+/// Returns a latency percentile: the highest of those of the successful requests, the finished ones
+/// and all of them. Omitting timeouts or requests that still wait, or including requests that failed
+/// fast, could each make the latency look better than it was.
+fn latency(requests: &[&Request], percent: usize) -> Option<Span> {
+    let of = |is_included: fn(&Request) -> bool| {
+        let included = requests.iter().filter(|request| is_included(request));
+        percentile(&mut included.map(|request| request.latency).collect::<Vec<_>>(), percent)
+    };
+    let finished = of(|request| request.state != State::Pending)?;
+    Some(finished).max(of(Request::is_success)).max(of(|_| true))
 }

@@ -201,7 +201,7 @@ impl Recorder {
                 _ if next == 0 => Phase::Before,
                 _ => Phase::After,
             };
-            Request { source, kind, start, latency: end.since(start), state, phase }
+            Request { source, kind, start, latency: end.since(start), state, phase, period: 0 }
         });
         let requests = requests.collect();
         let first_fault = faults.first().map(|period| period.start);

@@ -32,7 +32,7 @@ pub(crate) fn group_name(level: &GroupServiceLevel) -> String {
 /// Describes a recovery in a few words: `recovered 2.5 s after the fault ended`.
 pub(crate) fn recovery(recovery: Recovery) -> String {
     match recovery {
-        Recovery::Unknown => "too few requests to tell".to_owned(),
+        Recovery::Unknown | Recovery::Unconfirmed => "too few requests to tell".to_owned(),
         Recovery::Unaffected => "not affected".to_owned(),
         Recovery::DuringFault(Span::ZERO) => "recovered as soon as the fault began".to_owned(),
         Recovery::DuringFault(time) => format!("recovered {} into the fault", seconds(time)),

@@ -89,7 +89,7 @@ fn level(level: &GroupServiceLevel) -> Value {
         "name": level.name,
         "during": stats(&level.during),
         "after": stats(&level.after),
-        "recovered": level.recovery != Recovery::NotRecovered,
+        "recovered": level.recovery != Recovery::Unknown && !level.recovery.is_outstanding(),
     })
 }
 

@@ -59,7 +59,7 @@ fn level(levels: &ServiceLevels, level: &GroupServiceLevel) -> Json {
     let step = Span::secs(levels.now.0.div_ceil(Span::secs(POINTS_MAX).0).max(1));
     let series = levels.series(level.group, Instant::ZERO, step);
     let (recovery, time) = match level.recovery {
-        Recovery::Unknown => ("unknown", None),
+        Recovery::Unknown | Recovery::Unconfirmed => ("unknown", None),
         Recovery::Unaffected => ("not_affected", None),
         Recovery::DuringFault(time) => ("during_fault", Some(time.0)),
         Recovery::AfterFault(time) => ("after_fault", Some(time.0)),

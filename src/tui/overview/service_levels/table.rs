@@ -142,6 +142,6 @@ fn short(recovery: Recovery) -> String {
         Recovery::Unaffected => "no harm".to_owned(),
         Recovery::DuringFault(_) => "in fault".to_owned(),
         Recovery::AfterFault(time) => text::seconds(time),
-        Recovery::NotRecovered => "not yet".to_owned(),
+        Recovery::Unconfirmed | Recovery::NotRecovered => "not yet".to_owned(),
     }
 }
