@@ -67,6 +67,18 @@ struct TrafficCounts {
     requests: u64,
     attempts: u64,
     responses: u64,
+    /// The requests that ended in the period, and their attempts, whenever those were made.
+    ended: u64,
+    attempts_of_ended: u64,
+}
+
+/// The attempts of an open request that has been retried. A request to a service graph can make
+/// several calls, each with its own limit, so only those of its latest retried call count.
+#[derive(Clone, Copy, Debug)]
+struct Attempts {
+    count: u64,
+    /// The number of the latest retry. Numbers run through all calls of the request.
+    latest: u16,
 }
 
 impl TrafficCounts {
@@ -89,6 +101,8 @@ impl TrafficCounts {
             requests: self.requests + other.requests,
             attempts: self.attempts + other.attempts,
             responses: self.responses + other.responses,
+            ended: self.ended + other.ended,
+            attempts_of_ended: self.attempts_of_ended + other.attempts_of_ended,
         }
     }
 }
@@ -143,6 +157,7 @@ struct Metastable {
     needed_help: bool,
     /// The trace record of the most recent request that timed out, cited as evidence.
     last_timeout: Option<EventId>,
+    retried: BTreeMap<(Address, u32), Attempts>,
     /// The nodes whose queue is full.
     full_queues: Vec<Address>,
     /// The impairments that nodes have reported and not yet recovered from.
@@ -165,6 +180,7 @@ impl Metastable {
             stuck_since: None,
             needed_help: false,
             last_timeout: None,
+            retried: BTreeMap::new(),
             full_queues: Vec::new(),
             impaired: BTreeSet::new(),
             starting: SmallMap::new(),
@@ -247,9 +263,45 @@ impl Metastable {
     fn count_traffic(&mut self, record: &Record, note: &ClientReport, truth: &GroundTruth) {
         self.current_period.begun.get_or_insert(record.at);
         self.current_period.count.add(note, truth);
-        self.buckets[(self.newest_bucket % BUCKETS as u64) as usize].add(note, truth);
+        let bucket = &mut self.buckets[(self.newest_bucket % BUCKETS as u64) as usize];
+        bucket.add(note, truth);
+        match note {
+            ClientReport::Retried { call, .. } => {
+                let key = (call.client, call.serial);
+                let earlier = self.retried.get(&key);
+                let same_call =
+                    earlier.filter(|earlier| call.attempt.abs_diff(earlier.latest) <= 1);
+                let count = same_call.map_or(1, |earlier| earlier.count) + 1;
+                self.retried.insert(key, Attempts { count, latest: call.attempt });
+            }
+            ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. } => {
+                let attempts = self.retried.remove(&(call.client, call.serial));
+                bucket.ended += 1;
+                bucket.attempts_of_ended += attempts.map_or(1, |attempts| attempts.count);
+            }
+            _ => {}
+        }
         if let ClientReport::GaveUp { .. } = note {
             self.last_timeout = Some(record.id);
+        }
+    }
+
+    /// Says what keeps the collapse going.
+    ///
+    /// The retries in a window also belong to older requests, so dividing them by its new requests
+    /// could give more attempts than a request is allowed.
+    fn describe_feedback(&self, now: TrafficCounts) -> String {
+        let percent = now.attempts_of_ended * 100 / now.ended.max(1);
+        match self.full_queues.first() {
+            Some(full) if percent < 200 => format!("{full}'s queue is full"),
+            _ if percent >= TRIES_PERCENT_MIN => format!(
+                "the requests that ended were attempted {:.1} times on average",
+                now.attempts_of_ended as f64 / now.ended as f64
+            ),
+            _ if now.attempts * 100 >= now.requests * TRIES_PERCENT_MIN => {
+                "clients keep retrying".to_owned()
+            }
+            _ => "the services have not recovered".to_owned(),
         }
     }
 
@@ -348,17 +400,7 @@ impl Oracle for Metastable {
             out.push(KIND.cleared(record, Subject::World));
         } else if self.recovery_baseline.is_none() && is_overdue {
             self.recovery_baseline = Some(before);
-            let tries = now.attempts / now.requests.max(1);
-            let kept = match self.full_queues.first().filter(|_| tries < 2) {
-                Some(full) => format!("{full}'s queue is full"),
-                None if tries < 2 && now.attempts * 100 < now.requests * TRIES_PERCENT_MIN => {
-                    "the services have not recovered".to_owned()
-                }
-                None => format!(
-                    "each is attempted {:.1} times on average",
-                    now.attempts as f64 / now.requests.max(1) as f64
-                ),
-            };
+            let kept = self.describe_feedback(now);
             let only = if now.responses > 0 { "only " } else { "" };
             let text = format!(
                 "the trigger is over and the load is back to normal, but {only}{} of {} requests \

@@ -64,7 +64,7 @@ impl TrafficMeter {
             // Clients start during the first interval, so it counts only until there is another.
             let earlier = if interval == 1 { (0, 0) } else { self.baseline };
             self.baseline = (earlier.0 + 1, earlier.1 + count);
-        } else if let Some(normal) = self.baseline.1.checked_div(self.baseline.0) {
+        } else if let Some(normal) = self.normal_rate() {
             // The rate has risen if it is at least 1.8 times normal plus 15 requests. The extra 15
             // keep random variation at low rates from counting as a rise.
             if count >= normal * 9 / 5 + 15 {
@@ -79,6 +79,11 @@ impl TrafficMeter {
             return Some(LoadRise { normal, since, count });
         }
         None
+    }
+
+    /// Returns the baseline's requests per interval. Rounding down would overstate every rise.
+    fn normal_rate(&self) -> Option<u64> {
+        (self.baseline.1 + self.baseline.0 / 2).checked_div(self.baseline.0)
     }
 
     pub fn is_rate_high(&self, now: Instant) -> bool {
