@@ -52,7 +52,9 @@ impl FailureImpact {
             EventKind::Client(ClientReport::Called { call, .. }) => {
                 self.request_start_times.insert((call.client, call.serial), record.at);
             }
-            EventKind::Client(ClientReport::Returned { call, .. }) => {
+            EventKind::Client(ClientReport::Returned { call, .. })
+                if matches!(call.client, Address::Client(_)) =>
+            {
                 let called = self.request_start_times.get(&(call.client, call.serial));
                 let (count, took) = self.response_totals;
                 let waited = called.map_or(Span::ZERO, |at| record.at.since(*at));

@@ -6,7 +6,9 @@
 use super::ContainmentEvent;
 use crate::causes::render::join_with_and;
 use crate::causes::trace::index::{Index, Memory};
-use crate::sim::{ClientReport, Domain, EventKind, FaultId, Input, NodeSelector, TimedInput};
+use crate::sim::{
+    Address, ClientReport, Domain, EventKind, FaultId, Input, NodeSelector, TimedInput,
+};
 
 /// Returns a containment event for each candidate fault that was confined to one failure domain
 /// (such as a zone) holding a minority of the nodes, while the other nodes kept serving.
@@ -44,7 +46,9 @@ fn placement_containment(
     }
     // Find the requests that started after the fault and got a response. They show that the
     // unaffected nodes kept serving.
-    let answers = index.calls.values().filter_map(|notes| {
+    let requests =
+        index.calls.iter().filter(|((client, _), _)| matches!(client, Address::Client(_)));
+    let answers = requests.filter_map(|(_, notes)| {
         let (first, last) = (*notes.first()?, *notes.last()?);
         let returned =
             matches!(memory.record(last)?.what, EventKind::Client(ClientReport::Returned { .. }));

@@ -157,11 +157,14 @@ pub(crate) fn out_of_rotation(
         let pool = need.and_then(|need| session.pressure(*caller)?.pools.get(need).cloned());
         out.extend(pool.into_iter().flat_map(|pool| pool.out));
     }
-    // An instance that clients call directly has no calling service to track its health. So also
-    // include every instance that a health monitor reports as unhealthy.
+    // An instance that users call directly is judged by their load balancer. A monitor's report
+    // takes no instance out of rotation.
     let views = session.panel().truth().observed_health();
     let is_out = |address: &Address| {
-        views.of(*address).any(|(_, active)| matches!(active.cell, Cell::Alarm | Cell::Detected))
+        views.of(*address).any(|(observer, health)| {
+            matches!(observer.monitor, Address::Client(_))
+                && matches!(health.cell, Cell::Alarm | Cell::Detected)
+        })
     };
     out.extend(part.copies().filter(|address| address.is_node()).filter(is_out));
     out

@@ -261,6 +261,10 @@ impl RoutineCounts {
             EventKind::Delivered { detail, .. } if detail.kind.nature == MessageClass::Probe => {
                 &mut self.probes
             }
+            // A monitor's probe is counted with the messages, and is no request of a client.
+            EventKind::Client(_) if matches!(record.who, Some(crate::sim::Address::Monitor(_))) => {
+                return;
+            }
             EventKind::Delivered { .. } => &mut self.messages,
             EventKind::Withheld { why, .. } => {
                 if let DropReason::Fault(fault) = why {

@@ -87,6 +87,10 @@ impl CallCounter<'_> {
         };
         let caller = record.who.and_then(|who| self.layout.index_of(who));
         let Some(pair) = caller.zip(self.layout.index_of(callee)) else { return };
+        // The request of a health check goes to its own service, which is no dependency.
+        if pair.0 == pair.1 && !self.layout.parts[pair.0].needs.contains(&pair.1) {
+            return;
+        }
         let counts = self.dependencies.entry(pair).or_default();
         match record.what {
             EventKind::Call(CallEvent::Failed { why, .. }) => {
