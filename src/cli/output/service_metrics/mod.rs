@@ -5,6 +5,8 @@ pub(crate) mod levels_chart;
 mod queues_and_scaling;
 pub(crate) mod service_level_tables;
 pub(crate) mod service_levels_json;
+#[cfg(test)]
+mod tests;
 
 use std::fmt::{self, Display};
 use std::ops::ControlFlow;
