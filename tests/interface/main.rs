@@ -26,6 +26,7 @@ mod cli {
     mod render;
     mod report;
     mod saved_seed;
+    mod service_explanations;
     mod service_levels;
     mod silent_passes;
     mod talks;

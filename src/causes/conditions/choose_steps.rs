@@ -49,6 +49,7 @@ fn mark_essential(ranked: &mut [&mut Step<'_>], faults: &[FaultId]) {
         require(&|it| it.faults.contains(fault));
     }
     require(&|it| it.is_on_path && it.is_capacity());
+    require(&|step| step.is_on_path && step.names_pool());
     if let Some(step) = ranked.iter().position(|it| it.is_on_path) {
         let id = ranked[step].main().fact.kind.id();
         let is_told = ranked.iter().any(|it| it.is_essential && it.main().fact.kind.id() == id);
@@ -61,7 +62,10 @@ fn require_premise(ranked: &mut [&mut Step<'_>], effect: usize, group: Group<'_>
     let step = &*ranked[effect];
     let is_needed = |it: &Step<'_>| {
         let moves_load = matches!(it.main().fact.kind, ConditionKind::DependencySkipped { .. });
-        is_premise(&it.main().fact, &step.main().fact) || moves_load && spreads_to(it, step, group)
+        // A pool can be exhausted only because the calls that hold it wait for another.
+        let is_inner_pool = it.names_pool() && it.is_on_path && step.names_pool();
+        is_premise(&it.main().fact, &step.main().fact)
+            || (moves_load || is_inner_pool && !it.is_essential) && spreads_to(it, step, group)
     };
     if step.is_essential
         && let Some(premise) = ranked.iter().position(|it| is_needed(it))
@@ -197,6 +201,9 @@ fn spreads_to(cause: &Step<'_>, effect: &Step<'_>, group: Group<'_>) -> bool {
         ) => cause.first().first() <= effect.first().first(),
         (K::CallsFail { .. } | K::Timeouts { .. }, K::DependencySkipped { .. })
         | (K::SlowResponses { .. }, K::WorkersBlocked { .. }) => is_same(one.node, other.peer),
+        (K::SlowResponses { .. } | K::PoolWait { .. }, K::PoolWait { .. }) => {
+            is_same(one.node, other.peer) && !is_same(one.peer, other.node)
+        }
         // The responses of a service are slow because it waits for another.
         (K::SlowResponses { .. }, K::SlowResponses { impairment: None, .. }) => {
             is_same(one.peer, other.node) && !is_same(one.node, other.node)
@@ -215,6 +222,7 @@ fn leads_to(cause: &Fact, effect: &Fact) -> bool {
     match (&cause.kind, &effect.kind) {
         (K::Attempts(_) | K::FailedWriteRead, _) => false,
         (K::UnreadMessage, K::Decided { .. }) => cause.node == effect.node,
+        (K::InRotation(..), K::ReportedInRotation) => is_same_place,
         (K::HeartbeatNotDue, K::Decided { .. }) => cause.node == effect.peer,
         (K::LoadRise { .. } | K::WorkersBlocked { .. }, K::OverCapacity { .. } | K::QueueFull)
         | (K::OverCapacity { .. }, K::QueueFull | K::Queueing | K::WastedWork)
@@ -229,7 +237,7 @@ fn leads_to(cause: &Fact, effect: &Fact) -> bool {
             K::Reported("no leader", _),
         )
         | (
-            K::OverCapacity { .. } | K::QueueFull | K::InRotation(_) | K::Timeouts { .. },
+            K::OverCapacity { .. } | K::QueueFull | K::InRotation(..) | K::Timeouts { .. },
             K::DependencySkipped { has_fallback: false },
         )
         | (_, K::Attempts(_) | K::FailedWriteRead) => true,
@@ -254,6 +262,11 @@ fn says_the_same(one: &Fact, other: &Fact) -> bool {
             Elected { .. },
             node,
         ) => node == quorum.node,
+        (
+            ConditionKind::CallsFail { reason: CallFailure::PoolTimeout, .. },
+            ConditionKind::PoolWait { .. },
+            _,
+        ) => quorum.node == role.peer,
         (Decided { kind: DecisionKind::PhiExceeded(_), .. }, Reported(..), node) => {
             node == quorum.peer
         }

@@ -170,6 +170,10 @@ pub(crate) enum ConditionKind {
     WorkersBlocked {
         workers: u32,
     },
+    /// A request suffers at the node while calls wait for the node's pool of `connections` to the peer.
+    PoolWait {
+        connections: u32,
+    },
     /// Calls to the node fail for a reason other than a timeout. `is_origin` is false if the node
     /// only propagates a dependency's failure.
     CallsFail {
@@ -198,7 +202,9 @@ pub(crate) enum ConditionKind {
     /// A client's circuit breaker opens.
     BreakerOpens,
     /// The node is impaired, but is still in the load balancer's rotation.
-    InRotation(Impairment),
+    InRotation(Impairment, Stay),
+    /// The peer, a monitor, has reported the node as unhealthy, and the node is still in rotation.
+    ReportedInRotation,
     /// The node is running, but fails its health check for this reason.
     OutOfRotation(ProbeFailure),
 
@@ -251,6 +257,17 @@ pub(crate) enum ConditionKind {
     OtherEvent([u64; 2]),
 }
 
+/// How long an impaired instance stays in rotation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stay {
+    /// From the start of the impairment until its end, or that of the run.
+    Throughout,
+    /// From the start of the impairment until a caller takes the instance out.
+    UntilRemoved,
+    /// For some other part of the impairment.
+    Partly,
+}
+
 /// What a node that is over capacity cannot keep up with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Bottleneck {
@@ -287,6 +304,10 @@ pub(crate) enum Importance {
 }
 
 pub(crate) type Relevance = (ExplainedFailures, Importance);
+
+/// The IDs of the conditions that have a standard fix.
+pub(crate) const POOL_WAIT: &str = "pool wait";
+pub(crate) const IN_ROTATION: &str = "in rotation";
 
 /// The relevance of a condition that is a key cause of slow or failed requests.
 const OUTAGE_RELEVANCE: Relevance = (ExplainedFailures::Liveness, Importance::Key);
@@ -452,7 +473,9 @@ impl ConditionKind {
             Self::WastedWork => ("wasted work", OUTAGE_RELEVANCE),
             Self::BreakerOpens => ("breaker open", (Liveness, Supporting)),
             Self::WorkersBlocked { .. } => ("workers wait", (Liveness, Deciding)),
-            Self::InRotation(_) => ("in rotation", (Liveness, Deciding)),
+            Self::PoolWait { .. } => (POOL_WAIT, OUTAGE_RELEVANCE),
+            Self::InRotation(..) => (IN_ROTATION, (Liveness, Deciding)),
+            Self::ReportedInRotation => ("reported in rotation", OUTAGE_RELEVANCE),
             Self::OutOfRotation(_) => ("out of rotation", (Liveness, Deciding)),
             Self::DiskFull => ("disk full", (Liveness, Deciding)),
             Self::DiskLoss => ("forgotten writes", (Both, Key)),
@@ -478,6 +501,7 @@ impl ConditionKind {
     pub const fn occurrences_min(&self) -> u64 {
         match self {
             Self::Queueing
+            | Self::PoolWait { .. }
             | Self::SlowResponses { .. }
             | Self::StillWaiting { .. }
             | Self::WastedWork => 3,
@@ -511,7 +535,8 @@ impl ConditionKind {
             Self::RoleImpaired { .. }
             | Self::HeartbeatsArrive { .. }
             | Self::AwaitingDetection { .. }
-            | Self::InRotation(_)
+            | Self::InRotation(..)
+            | Self::ReportedInRotation
             | Self::AttractsTraffic
             | Self::Timeouts { impairment: Some(_), is_cut: false, .. }
             | Self::Falsified(_)

@@ -226,6 +226,11 @@ impl ConditionLog {
         }
     }
 
+    /// Changes the kind of the state at `index`, when its end qualifies what it showed.
+    pub fn amend_state(&mut self, index: usize, kind: ConditionKind) {
+        self.conditions[index].fact.kind = kind;
+    }
+
     /// Logs one event, in the same series as its recent occurrences.
     pub fn add_event(&mut self, fact: Fact, record: &Record) {
         self.add_sample(fact, record, record.at, 0);

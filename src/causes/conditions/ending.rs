@@ -1,13 +1,13 @@
 //! The counts and end times of an explanation. They come from the whole run, and not from the
 //! conditions that were selected. A step has none unless `checks` can work it out again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::ConditionDetector;
 use super::condition_kind::ConditionKind;
 use super::condition_log::{Condition, ConditionLog, Fact};
 use super::step::Step;
-use crate::sim::{Address, DecisionKind, DropReason, EventKind, Instant, Record};
+use crate::sim::{Address, DecisionKind, DropReason, EventKind, FaultId, Instant, Record};
 
 /// The errors of oracles that are over when they are cleared. Others are merely no longer watched.
 const CLEARED_WHEN_OVER: [&str; 4] = ["no leader", "two leaders", "stale leader", "locked out"];
@@ -15,7 +15,9 @@ const CLEARED_WHEN_OVER: [&str; 4] = ["no leader", "two leaders", "stale leader"
 /// Records that are counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Counted {
-    DroppedBy(crate::sim::FaultId),
+    DroppedBy(FaultId),
+    /// Like `DroppedBy`, for a fault that also drops a monitor's probes, which are not counted.
+    DroppedBesidesProbes(FaultId),
     /// Messages to a node that is down.
     MissedBy(Address),
     Decisions(Address, DecisionKind),
@@ -38,11 +40,21 @@ impl Ending {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Totals(BTreeMap<Counted, (u64, Instant)>);
+pub(crate) struct Totals {
+    counts: BTreeMap<Counted, (u64, Instant)>,
+    /// The faults that have dropped a message to or from a monitor.
+    drop_probes: BTreeSet<FaultId>,
+}
 
 impl Totals {
     pub fn observe(&mut self, record: &Record) {
         let counted = match (&record.what, record.who, record.decision()) {
+            (EventKind::Withheld { why: DropReason::Fault(fault), from, .. }, Some(to), _)
+                if [*from, to].iter().any(|end| matches!(end, Address::Monitor(_))) =>
+            {
+                self.drop_probes.insert(*fault);
+                return;
+            }
             (EventKind::Withheld { why: DropReason::Fault(it), .. }, ..) => Counted::DroppedBy(*it),
             (EventKind::Withheld { why: DropReason::Down, .. }, Some(to), _) => {
                 Counted::MissedBy(to)
@@ -50,7 +62,7 @@ impl Totals {
             (.., Some((who, decision))) => Counted::Decisions(who, decision.kind),
             _ => return,
         };
-        let total = self.0.entry(counted).or_default();
+        let total = self.counts.entry(counted).or_default();
         *total = (total.0 + 1, record.at);
     }
 }
@@ -87,7 +99,7 @@ impl ConditionDetector {
         use ConditionKind as K;
         let (main, until) = (step.main(), || self.end_of(step.main()).map(Ending::Until));
         let total =
-            |it| self.totals.0.get(&it).map(|(count, last)| Ending::Total(it, *count, *last));
+            |it| self.totals.counts.get(&it).map(|(count, last)| Ending::Total(it, *count, *last));
         match main.fact.kind {
             K::Reported(property, _) if CLEARED_WHEN_OVER.contains(&property) => until(),
             K::QuorumLost { total, needed, .. }
@@ -96,6 +108,10 @@ impl ConditionDetector {
                 until()
             }
             K::QueueFull if step.nodes().len() == 1 && step.conditions.len() == 1 => until(),
+            K::Dropped(DropReason::Fault(fault)) if self.totals.drop_probes.contains(&fault) => {
+                let (count, last) = self.totals.counts.get(&Counted::DroppedBy(fault))?;
+                Some(Ending::Total(Counted::DroppedBesidesProbes(fault), *count, *last))
+            }
             K::Dropped(DropReason::Fault(fault)) => total(Counted::DroppedBy(fault)),
             K::Dropped(DropReason::Down) if step.peers().len() == 1 => {
                 total(Counted::MissedBy(main.fact.peer?))

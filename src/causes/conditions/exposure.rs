@@ -65,6 +65,7 @@ pub(super) fn reach(condition: &Condition, is_partial: bool) -> Reach {
         }
         K::Reported("in doubt", _)
         | K::InstanceChange(InstanceEvent::Added { .. } | InstanceEvent::Standby)
+        | K::ReportedInRotation
         | K::LateCrash
         | K::HeartbeatNotDue
         | K::UnreadMessage
@@ -78,7 +79,8 @@ pub(super) fn reach(condition: &Condition, is_partial: bool) -> Reach {
         | K::QueueFull
         | K::Queueing
         | K::OverCapacity { .. }
-        | K::InRotation(_)
+        | K::InRotation(..)
+        | K::PoolWait { .. }
         | K::AttractsTraffic
         | K::SlowResponses { .. }
         | K::Timeouts { .. } => Reach::AtNode,
@@ -157,6 +159,7 @@ impl Exposure<'_> {
                 K::HeartbeatsArrive { .. }
                 | K::RemovedCandidate
                 | K::Queueing
+                | K::PoolWait { .. }
                 | K::Retries
                 | K::WastedWork
                 | K::AttractsTraffic

@@ -11,6 +11,7 @@ use crate::sim::{
 
 /// Lists the nodes that the sentence about a fact presents as being in trouble, each with its
 /// impairment if the sentence names one.
+#[expect(clippy::too_many_lines, reason = "one row for each kind")]
 pub(crate) fn troubled_nodes(fact: &Fact) -> Vec<(Option<Impairment>, Address)> {
     use {Bottleneck as B, ConditionKind as K, DecisionKind as D};
     let named = |all: &[(Impairment, Address)]| all.iter().map(|it| (Some(it.0), it.1)).collect();
@@ -31,12 +32,13 @@ pub(crate) fn troubled_nodes(fact: &Fact) -> Vec<(Option<Impairment>, Address)> 
             [own(Some(Impairment::Slow)), named(unavailable)].concat()
         }
         K::TooManyFaulty { faulty, .. } => plain(&mut faulty.iter().copied()),
-        K::RoleImpaired { impairment, .. } | K::InRotation(impairment) => own(Some(*impairment)),
+        K::RoleImpaired { impairment, .. } | K::InRotation(impairment, _) => own(Some(*impairment)),
         K::Timeouts { impairment, .. } | K::SlowResponses { impairment, .. } => own(*impairment),
         K::Dropped(DropReason::Down) | K::RequestMessageLost { reason: DropReason::Down, .. } => {
             Vec::from_iter(fact.peer.map(|it| (Some(Impairment::Down), it)))
         }
         K::WorkersBlocked { .. }
+        | K::PoolWait { .. }
         | K::StillWaiting { .. }
         | K::DependencySkipped { .. }
         | K::Elected { .. } => plain(&mut fact.peer.into_iter()),
@@ -77,6 +79,7 @@ pub(crate) fn troubled_nodes(fact: &Fact) -> Vec<(Option<Impairment>, Address)> 
         K::Decided { .. }
         | K::LoadRise { .. }
         | K::WastedWork
+        | K::ReportedInRotation
         | K::TransactionOutcome { .. }
         | K::BadRead { .. }
         | K::UnfinishedWrite { .. }

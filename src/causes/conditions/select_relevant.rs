@@ -114,6 +114,7 @@ pub(crate) fn explanation_steps<'a>(
     all.retain(|it| it.count() >= it.main().fact.kind.occurrences_min());
     violation::drop_later_losses(&mut all);
     drop_stray_unread_messages(&mut all);
+    drop_stray_monitor_reports(&mut all);
     let outcomes: Vec<Step> =
         failure.outcomes.iter().map(|outcome| failure.step(vec![outcome], &exposure)).collect();
     if !all.iter().chain(&outcomes).any(Step::shows_saturation) {
@@ -143,6 +144,18 @@ fn drop_stray_unread_messages(steps: &mut Vec<Step<'_>>) {
     let decisions: Vec<_> = decisions.map(ends).collect();
     steps.retain(|it| {
         it.main().fact.kind != ConditionKind::UnreadMessage || decisions.contains(&ends(it))
+    });
+}
+
+/// Keeps a monitor's report only if many harmed requests went to an instance that stayed in rotation.
+fn drop_stray_monitor_reports(steps: &mut Vec<Step<'_>>) {
+    let in_rotation = steps.iter().filter(|step| {
+        matches!(step.main().fact.kind, ConditionKind::InRotation(..)) && !step.is_marginal
+    });
+    let nodes: BTreeSet<Address> = in_rotation.flat_map(Step::nodes).collect();
+    steps.retain(|step| {
+        step.main().fact.kind != ConditionKind::ReportedInRotation
+            || !step.nodes().is_disjoint(&nodes)
     });
 }
 

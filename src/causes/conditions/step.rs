@@ -54,6 +54,15 @@ impl<'a> Step<'a> {
         matches!(self.main().fact.kind, ConditionKind::OverCapacity { .. })
     }
 
+    /// Returns whether the step's sentence says that calls wait for a pool, and names the pool.
+    pub fn names_pool(&self) -> bool {
+        matches!(
+            self.main().fact.kind,
+            ConditionKind::PoolWait { .. }
+                | ConditionKind::CallsFail { reason: CallFailure::PoolTimeout, .. }
+        )
+    }
+
     /// Returns whether the harmed requests met a shortage of workers, connections or queue space.
     pub fn shows_saturation(&self) -> bool {
         use CallFailure::{ConnectionLimit, Overloaded, PoolTimeout};
@@ -62,6 +71,7 @@ impl<'a> Step<'a> {
             K::OverCapacity { .. }
             | K::QueueFull
             | K::Queueing
+            | K::PoolWait { .. }
             | K::WorkersBlocked { .. }
             | K::Reported("overloaded", _)
             | K::CallsFail { reason: ConnectionLimit | Overloaded | PoolTimeout, .. } => true,

@@ -47,6 +47,19 @@ pub(crate) struct Fix {
     pub effects: Vec<Effect>,
     /// The guarantee that the change gives up.
     pub risk: Option<&'static str>,
+    /// Whether this is the standard fix for a step of the failure's explanation.
+    pub is_standard: bool,
+}
+
+impl Fix {
+    /// Keeps the first `most` of `fixes`, except that a standard fix displaces any but the first.
+    pub fn keep_best(mut fixes: Vec<Fix>, most: usize) -> Vec<Fix> {
+        while fixes.len() > most {
+            let other = fixes.iter().rposition(|fix| !fix.is_standard).filter(|index| *index > 0);
+            fixes.remove(other.unwrap_or(fixes.len() - 1));
+        }
+        fixes
+    }
 }
 
 /// Returns the amount of `harm` in a whole run: a number of requests, or 1 for a violation that
@@ -171,6 +184,6 @@ impl Comparison<'_> {
         };
         let risk = if let SafetyEffect::Risk(risk) = class { Some(risk) } else { None };
         let (change, seeds) = (change.clone(), self.before.len() as u64);
-        Some(Fix { change, grade, safety_effect: class, seeds, effects, risk })
+        Some(Fix { change, grade, safety_effect: class, seeds, effects, risk, is_standard: false })
     }
 }

@@ -13,6 +13,7 @@ pub mod pin_fault_targets;
 mod remedy_candidates;
 pub mod remedy_search;
 pub mod rerun;
+mod standard_fixes;
 
 #[doc(hidden)]
 pub use crate::compat::modules::causes_counterfactual::*;

@@ -12,6 +12,7 @@ use super::confirm_remedy::{AGREEING_SEEDS_MIN, Comparison, Fix, Grade, harm_amo
 use super::incremental_run::IncrementalRun;
 use super::remedy_candidates::{self, SafetyEffect, safety_effect};
 use super::rerun::GRACE;
+use super::standard_fixes;
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
 pub use crate::causes::render::fixes::tell;
@@ -121,7 +122,9 @@ impl Remedies {
             (as_written(session), session.position().moves.max(1));
         let changes = remedy_candidates::candidate_changes(session, &original_scenario).into_iter();
         let changes = changes.take((PHASE_EVENT_BUDGET / event_count).max(CANDIDATES_MIN) as usize);
-        let tried = std::iter::once(None).chain(changes.map(Some));
+        let mut changes: Vec<Change> = changes.collect();
+        changes.extend(standard_fixes::candidates(session, &original_scenario));
+        let tried = std::iter::once(None).chain(changes.into_iter().map(Some));
         Remedies {
             custom_protocol: session.custom_protocol().cloned(),
             seed: session.seed(),
@@ -227,9 +230,21 @@ impl Remedies {
                     let rank = (harm.is_unsafe().then_some(nature), left, runs[0].kinds().len());
                     helps.then_some((rank, index, is_refuted))
                 });
-            let best = helping.collect::<BTreeSet<_>>().into_iter().take(most);
-            shortlist
-                .extend(best.filter(|it| !it.2 && !self.truncated.contains(&it.1)).map(|it| it.1));
+            let mut standard = BTreeSet::new();
+            for (place, (_, index, is_refuted)) in
+                helping.collect::<BTreeSet<_>>().into_iter().enumerate()
+            {
+                // The best standard fix of each kind is confirmed even if other changes help more.
+                let step =
+                    self.candidates[index].0.as_ref().and_then(standard_fixes::step_fixed_by);
+                let is_best_standard = step.is_some_and(|step| standard.insert(step));
+                if (place < most || is_best_standard)
+                    && !is_refuted
+                    && !self.truncated.contains(&index)
+                {
+                    shortlist.insert(index);
+                }
+            }
         }
         shortlist
     }
@@ -320,7 +335,8 @@ impl Remedies {
         if self.rule_rank(change).is_none() && (only_shifts || self.derails_script(index)) {
             return None;
         }
-        self.comparison(index).confirmed_fix(change, nature, harm)
+        let fix = self.comparison(index).confirmed_fix(change, nature, harm)?;
+        Some(Fix { is_standard: standard_fixes::applies(change, chain), ..fix })
     }
 
     /// Returns the best confirmed fixes for the failure that `chain` explains, best first.
@@ -350,8 +366,7 @@ impl Remedies {
         fixes.retain(|fix| {
             seen.insert(fix.change.setting_name().rsplit('.').next().map(str::to_owned))
         });
-        fixes.truncate(FIXES_MAX);
-        fixes
+        Fix::keep_best(fixes, FIXES_MAX)
     }
 
     /// Lists the changes that restore a safety rule and avoid the violation, but cannot be

@@ -251,9 +251,37 @@ impl<'a> BriefWriter<'a> {
                 // Retries decide the outcome only if they keep the overload going.
                 K::Retries if !outlasts_fault => Importance::Key,
                 // Ejecting the instance sooner would only send its share to those that are too few.
-                K::InRotation(Impairment::Down) => Importance::Key,
+                K::InRotation(Impairment::Down, _) => Importance::Key,
                 _ => Importance::Deciding,
             });
+        }
+    }
+
+    /// Lets the step that names an exhausted pool replace the one that does not. It is the deciding
+    /// one, unless the calls would fail even with a connection.
+    fn prefer_named_pool(&mut self) {
+        use ConditionKind as K;
+        let is_pool =
+            |error: &Candidate| error.is_essential && matches!(error.fact.kind, K::PoolWait { .. });
+        let pools = self.errors.iter().filter(|error| is_pool(error));
+        let services: Vec<_> =
+            pools.filter_map(|error| self.narrator.service(error.fact.node?)).collect();
+        self.errors.retain(|error| {
+            let service = error.fact.node.and_then(|node| self.narrator.service(node));
+            let is_told = service.is_some_and(|service| services.contains(&service));
+            let is_needed = services.is_empty() || error.is_essential && !is_told;
+            is_needed || !matches!(error.fact.kind, K::Reported("overloaded", _))
+        });
+        let is_callee_broken = self.errors.iter().any(|error| match error.fact.kind {
+            K::Timeouts { impairment, is_cut, .. } => {
+                is_cut || impairment.is_some_and(|how| how != Impairment::Slow)
+            }
+            _ => false,
+        });
+        for error in &mut self.errors {
+            if is_pool(error) && error.is_on_path && !is_callee_broken {
+                error.importance = Importance::Deciding;
+            }
         }
     }
 
@@ -458,6 +486,7 @@ impl<'a> BriefWriter<'a> {
         self.errors.retain(|it| breach.as_ref().is_none_or(|breach| breach.text != it.line.text));
         let is_attempts = |kind: &ConditionKind| matches!(kind, ConditionKind::Attempts(_));
         self.errors.retain(|it| !is_of_aborts || it.is_essential || !is_attempts(&it.fact.kind));
+        self.prefer_named_pool();
         self.defer_to_capacity(aftermath.is_some());
 
         self.add_sharing(&ids, size.map(|it| it.0));

@@ -53,9 +53,8 @@ fn is_about_slowness(kind: &ConditionKind) -> bool {
     match kind {
         ConditionKind::ImpairedQuorum { impaired, .. } => impaired.iter().all(|it| is_slow(it.0)),
         ConditionKind::WeakLink { is_lossy, .. } => !is_lossy,
-        ConditionKind::RoleImpaired { impairment, .. } | ConditionKind::InRotation(impairment) => {
-            is_slow(*impairment)
-        }
+        ConditionKind::RoleImpaired { impairment, .. }
+        | ConditionKind::InRotation(impairment, _) => is_slow(*impairment),
         _ => false,
     }
 }

@@ -79,7 +79,7 @@ impl Chain {
 
     /// Returns whether one of the errors can keep an overload going after its trigger has ended.
     pub(crate) fn has_feedback(&self) -> bool {
-        const LOOPS: [&str; 8] = [
+        const LOOPS: [&str; 9] = [
             "over capacity",
             "retries",
             "load rise",
@@ -87,6 +87,7 @@ impl Chain {
             "queueing",
             "wasted work",
             "workers wait",
+            "pool wait",
             "crash loop",
         ];
         self.errors.iter().any(|error| LOOPS.contains(&error.property))

@@ -65,6 +65,7 @@ impl Sharing {
             | K::Reported("overloaded", _) => {
                 format!("the connection pool of {}", name(fact.peer).unwrap_or(node))
             }
+            K::PoolWait { .. } => format!("the connection pool of {node}"),
             K::CallsFail { reason: CallFailure::ConnectionLimit, .. } => {
                 format!("the connections of {node}")
             }

@@ -46,6 +46,7 @@ impl Claim<'_> {
     /// Returns false if the trace contradicts the sentence for `kind`, or does not support it. Every
     /// field is named, so that none can reach a sentence unchecked by accident.
     #[rustfmt::skip]
+    #[expect(clippy::too_many_lines, reason = "one row for each kind")]
     fn holds(&self, kind: &ConditionKind) -> bool {
         use ConditionKind as K;
         let it = self;
@@ -101,7 +102,10 @@ impl Claim<'_> {
             K::LoadRise { normal } => it.load_rises(normal),
             K::Retries => it.is_retry(),
             K::BreakerOpens => it.breaker_opens(),
-            K::InRotation(impairment) => it.is(Some(impairment)) && it.is_in_rotation(),
+            K::PoolWait { connections } => it.waits_for_pool(connections),
+            K::InRotation(impairment, stay) =>
+                it.is(Some(impairment)) && it.is_in_rotation() && it.stays_in_rotation(impairment, stay),
+            K::ReportedInRotation => it.is_reported_by_monitor() && it.is_in_rotation(),
             K::OutOfRotation(why) => it.is_out_of_rotation(why),
             K::DiskLoss => it.loses_writes(),
             K::DiskFull => it.crashes_on_full_disk(),

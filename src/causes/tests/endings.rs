@@ -59,8 +59,16 @@ fn recount(trace: &Trace, condition: &Condition, words: &str) -> Vec<Instant> {
             .map(|it| it.called.0)
             .collect();
     }
+    let besides_probes = words.strip_prefix("monitoring aside, ");
+    let is_left_out = |record: &Record| {
+        let EventKind::Withheld { from, .. } = record.what else { return false };
+        let is_monitor = |end: &Address| matches!(end, Address::Monitor(_));
+        besides_probes.is_some() && record.who.iter().chain([&from]).any(is_monitor)
+    };
+    let words = besides_probes.unwrap_or(words);
     let example = trace.get(condition.first().event).decision().map(|(who, it)| (who, it.kind));
     let counts = |it: &&Record| match words.split_once(' ') {
+        _ if is_left_out(it) => false,
         Some((fault, rest)) if rest.starts_with("drops") => {
             dropped(it, &|why| matches!(why, DropReason::Fault(by) if by.to_string() == fault))
         }

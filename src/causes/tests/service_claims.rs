@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::conditions::Claim;
+use crate::causes::conditions::cluster_state::Impairment;
+use crate::causes::conditions::condition_kind::Stay;
 use crate::sim::{
     Address, CallEvent, CallFailure, ClientReport, EventId, EventKind, InstanceEvent, MessageClass,
     ProbeFailure, ProcessState, ProtocolEvent, Record, Span,
@@ -143,7 +145,9 @@ impl Claim<'_> {
         let judgements = self.trace.until(at).iter().filter_map(|it| match it.what {
             EventKind::Noted(ProtocolEvent::Suspects(node)) => Some((node, it.who, false)),
             EventKind::Noted(ProtocolEvent::Trusts(node)) => Some((node, it.who, true)),
-            EventKind::Client(ClientReport::Judged { node, healthy, .. }) => {
+            EventKind::Client(ClientReport::Judged { node, healthy, .. })
+                if matches!(it.who, Some(Address::Client(_))) =>
+            {
                 Some((node, it.who, healthy))
             }
             _ => None,
@@ -155,6 +159,44 @@ impl Claim<'_> {
         let is_in =
             |callers: BTreeMap<_, bool>| callers.is_empty() || callers.values().any(|it| *it);
         self.ends().into_iter().all(|at| is_in(self.rotations(at)))
+    }
+
+    pub fn stays_in_rotation(&self, impairment: Impairment, stay: Stay) -> bool {
+        let began_before = self.is_impaired(self.node, impairment, EventId(self.record.id.0 - 1));
+        let end = self.trace.records.get(self.period.end.0 as usize);
+        let is_removed = end.is_some_and(|end| self.rotations(end.id).values().any(|is_in| !is_in));
+        match stay {
+            Stay::Throughout => !is_removed,
+            Stay::UntilRemoved => is_removed && !began_before,
+            Stay::Partly => true,
+        }
+    }
+
+    pub fn is_reported_by_monitor(&self) -> bool {
+        let mut earlier = self.trace.until(self.record.id).iter().rev();
+        let latest = earlier.find_map(|record| match record.what {
+            EventKind::Client(ClientReport::Judged { node, healthy, .. })
+                if node == self.node && record.who == Some(self.peer) =>
+            {
+                Some(healthy)
+            }
+            _ => None,
+        });
+        matches!(self.peer, Address::Monitor(_)) && latest == Some(false)
+    }
+
+    pub fn waits_for_pool(&self, connections: u32) -> bool {
+        let graph = self.trace.scenario.service_graph().expect("a service graph");
+        let (caller, index) = graph.dependency(self.node, self.peer).expect("a dependency");
+        let need = caller.need(index);
+        let mut notes = self.trace.notes(self.node, self.record.id).map(|(_, note)| note);
+        let load = notes.rfind(|note| {
+            use ProtocolEvent::{Overloaded, Relieved, Taken};
+            matches!(note, Taken { .. } | Overloaded { .. } | Relieved)
+        });
+        need.pool == connections
+            && load.is_some_and(|note| *note != ProtocolEvent::Relieved)
+            && (need.hold_connection || self.count_calls_to_peer() >= connections as usize)
     }
 
     pub fn is_out_of_rotation(&self, reason: ProbeFailure) -> bool {

@@ -123,6 +123,8 @@ struct Fix {
     label: &'static str,
     setting: String,
     effect: String,
+    /// Whether it is the standard fix for a step of the explanation.
+    is_standard: bool,
 }
 
 /// The number of expectations, and a description of each that was not met.

@@ -91,18 +91,20 @@ impl Report {
             text.push_str(&row(label, if line.is_deciding { '►' } else { ' ' }, &line.text));
         }
         text.push_str(&row(notes[0].label, ' ', &notes[0].text));
-        text.extend(self.best_fix().map(|fix| self.fix_line(fix, LABEL)));
+        text.extend(self.short_fixes().map(|fix| self.fix_line(fix, LABEL)));
         text.extend(notes[1..].iter().map(|note| row(note.label, ' ', &note.text)));
         Some(text)
     }
 
-    /// Returns whether `change` is the fix that the short explanation shows.
+    /// Returns whether `change` is a fix that the short explanation shows.
     pub fn suggests_first(&self, change: &Change) -> bool {
-        self.best_fix().is_some_and(|it| it.change == *change)
+        self.short_fixes().any(|fix| fix.change == *change)
     }
 
-    fn best_fix(&self) -> Option<&super::Fix> {
-        self.incident_sections.first()?.fixes.first()
+    /// Lists the best fix, and then the standard fixes for the steps of the explanation.
+    fn short_fixes(&self) -> impl Iterator<Item = &super::Fix> {
+        let fixes = self.incident_sections.first().map_or(&[][..], |section| &section.fixes);
+        fixes.iter().take(1).chain(fixes.iter().skip(1).filter(|fix| fix.is_standard))
     }
 
     /// Formats what follows the totals when the details are left out.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::group_violations::ViolationGroup;
 use super::{Fix, Note};
-use crate::causes::counterfactual::confirm_remedy::Grade;
+use crate::causes::counterfactual::confirm_remedy::{Fix as ConfirmedFix, Grade};
 use crate::causes::{Chain, Remedies};
 use crate::lab::Change;
 use crate::oracles::client_harm::Harm;
@@ -48,9 +48,16 @@ impl<'a> FixSelector<'a> {
             .flat_map(|it| remedies.fixes(it).into_iter().enumerate());
         let mut ranked: Vec<_> = ranked.collect();
         ranked.order_by_key(|(rank, fix)| (fix.grade == Grade::Unsafe, *rank));
-        let all = ranked.into_iter().map(|(_, fix)| fix);
-        let new = all.filter(|fix| self.suggested.insert(fix.change.clone())).take(FIXES_MAX);
-        let fixes = new.map(|fix| {
+        let mut new: Vec<ConfirmedFix> = Vec::new();
+        for (_, fix) in ranked {
+            let is_repeat = new.iter().any(|other| other.change == fix.change);
+            if !is_repeat && !self.suggested.contains(&fix.change) {
+                new.push(fix);
+            }
+        }
+        let new = ConfirmedFix::keep_best(new, FIXES_MAX);
+        self.suggested.extend(new.iter().map(|fix| fix.change.clone()));
+        let fixes = new.into_iter().map(|fix| {
             let arguments = fix.arguments(scenario).filter(|_| self.settable);
             let setting = arguments.unwrap_or_else(|| fix.change.to_string());
             Fix {
@@ -58,6 +65,7 @@ impl<'a> FixSelector<'a> {
                 setting,
                 effect: fix.describe_effect(),
                 change: fix.change.clone(),
+                is_standard: fix.is_standard,
             }
         });
         (latent.map(|text| Note::new("latent", text)), fixes.collect())

@@ -295,6 +295,11 @@ fn amplification_fixes(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<Stri
     let mut add = |applies: bool, setting: String| {
         changes.extend(applies.then(|| format!("{name}.{setting}")));
     };
+    // A real request fails at every instance if a dependency does.
+    add(
+        check.sends_request() && !part.needs.0.is_empty(),
+        "health_check.sends_request = false".to_owned(),
+    );
     let is_early = liveness.is_some_and(|it| it.initial_delay < part.startup);
     add(is_early, format!("liveness.initial_delay = {}", part.startup));
     add(part.balancer == Balancer::LeastRequest, "balancer = RoundRobin".to_owned());

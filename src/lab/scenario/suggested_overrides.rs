@@ -10,7 +10,7 @@ use crate::sim::{Address, Span, SpanRange};
 use crate::workloads::WorkloadSpec;
 
 /// Multiplies a duration by a percentage, keeping two significant digits and at least 1 ms.
-fn scaled(span: Span, percent: u64) -> Span {
+pub(crate) fn scaled(span: Span, percent: u64) -> Span {
     let millis = (span.0.saturating_mul(percent) / 100_000).max(1);
     let unit = 10_u64.pow(millis.ilog10().saturating_sub(1));
     Span::millis(millis / unit * unit)

@@ -86,15 +86,22 @@ impl<'a> Toggle<'a> {
     fn missing(&self, scenario: &Scenario, known: &[&str]) -> Wording {
         let switch = self.switch;
         let is_in = |group: &[Mechanism]| group.iter().any(|one| one.switch == Some(switch));
-        let (need, expected) = if is_in(&monitoring::OBSERVERS) && scenario.monitors.is_empty() {
-            ("a monitor", "`monitors=[(probe: Ping)]` as well")
-        } else if is_in(&monitoring::OBSERVERS) {
-            ("a cluster's clients", "a `workload` with `clients`")
-        } else if is_in(&overload::LOAD) && scenario.service.is_none() {
-            ("nodes of limited capacity", "`service.time=2ms` as well")
-        } else {
-            return Wording::new(format!("this run has no switch `{switch}`"), one_of(known));
-        };
+        let (need, expected) =
+            if probe_of(switch) == Some(Probe::Deep) && scenario.services().is_some() {
+                (
+                    "a monitor, which only reports",
+                    "`monitors=[(probe: Ping)]` as well or, to take an instance out of rotation, \
+                 `SERVICE.health_check.sends_request=true` instead",
+                )
+            } else if is_in(&monitoring::OBSERVERS) && scenario.monitors.is_empty() {
+                ("a monitor", "`monitors=[(probe: Ping)]` as well")
+            } else if is_in(&monitoring::OBSERVERS) {
+                ("a cluster's clients", "a `workload` with `clients`")
+            } else if is_in(&overload::LOAD) && scenario.service.is_none() {
+                ("nodes of limited capacity", "`service.time=2ms` as well")
+            } else {
+                return Wording::new(format!("this run has no switch `{switch}`"), one_of(known));
+            };
         Wording::new(format!("`{switch}` needs {need}"), expected)
     }
 }

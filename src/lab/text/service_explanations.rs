@@ -192,8 +192,12 @@ impl<'a> Edge<'a> {
 }
 
 /// Returns the reason for a probe failure, as a clause that completes "its health check …" or "its
-/// liveness probe …".
-pub(crate) fn why_probe_fails(layout: &ServiceGraph, why: ProbeFailure) -> String {
+/// liveness probe …". `probed` is the service whose probe it is.
+pub(crate) fn why_probe_fails(
+    layout: &ServiceGraph,
+    probed: &ResolvedService,
+    why: ProbeFailure,
+) -> String {
     let name = |service| layout.of(service).map_or("", |service| &service.name);
     match why {
         ProbeFailure::NoWorker => {
@@ -202,6 +206,12 @@ pub(crate) fn why_probe_fails(layout: &ServiceGraph, why: ProbeFailure) -> Strin
         ProbeFailure::QueueFull => "needs a worker, and is rejected by the full queue".to_owned(),
         ProbeFailure::Starting => "fails before the process has finished starting".to_owned(),
         ProbeFailure::Hung => "gets no response from the hung process".to_owned(),
+        ProbeFailure::Call(service, how)
+            if name(service) == probed.name && probed.spec.check.sends_request() =>
+        {
+            let fate = if how == CallFailure::Timeout { "times out" } else { "fails" };
+            format!("sends a real request, which {fate}")
+        }
         ProbeFailure::Call(service, CallFailure::PoolTimeout) => format!(
             "waits for a connection to {} in the same pool as the requests, and times out",
             name(service)
@@ -231,7 +241,7 @@ pub(crate) fn describe_instance_starts(
         );
     };
 
-    let why = why_probe_fails(layout, why);
+    let why = why_probe_fails(layout, service, why);
     let who = only.map_or_else(|| format!("instances of {name} are"), |it| format!("{it} is"));
     format!("{who} restarted: the liveness probe {why}{starting}")
 }

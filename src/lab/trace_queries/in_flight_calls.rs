@@ -173,7 +173,7 @@ impl OpenCalls {
     }
 
     /// Counts the open calls of `caller` to the service of `callee`.
-    fn count(&self, caller: Address, callee: Address) -> u32 {
+    pub fn count(&self, caller: Address, callee: Address) -> u32 {
         let service = self.layout.index_of(callee);
         service.and_then(|it| self.outbound.get(&(caller, it))).copied().unwrap_or(0)
     }

@@ -14,8 +14,10 @@ pub(super) mod membership_change_errors;
 mod messages;
 mod oracle_errors;
 mod overload;
+mod pool_waits;
 mod quorum;
 mod replica_data;
+mod rotation;
 mod service_calls;
 #[cfg(test)]
 mod tests;
@@ -47,6 +49,9 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     ];
     if let Some(services) = service_calls::Services::new(scenario) {
         rules.push(Box::new(services));
+        if let Some(rotation) = rotation::Rotation::new(scenario) {
+            rules.push(Box::new(rotation));
+        }
         return rules;
     }
     rules.push(Box::<client_requests::Requests>::default());

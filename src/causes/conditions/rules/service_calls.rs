@@ -1,14 +1,14 @@
-//! Detects problems in the calls between the services of a service graph, and in health-check-based
-//! load balancing.
+//! Detects problems in the calls between the services of a service graph.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rule;
 use super::overload::TrafficMeter;
+use super::pool_waits::PoolWaits;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
-use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::lab::Scenario;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::scenario::facts::TimerPurpose;
@@ -16,8 +16,8 @@ use crate::lab::trace_queries::in_flight_calls::{Call, OpenCalls, Response};
 use crate::sim::collections::SmallMap;
 use crate::sim::trace::CallLeg;
 use crate::sim::{
-    Address, CallEvent, CallFailure, ClientReport, EventId, EventKind, InstanceEvent, ProbeFailure,
-    ProbeKind, ProcessState, ProtocolEvent, Rate, Record,
+    Address, CallEvent, CallFailure, EventId, EventKind, InstanceEvent, ProcessState,
+    ProtocolEvent, Rate, Record,
 };
 
 #[derive(Debug)]
@@ -27,10 +27,7 @@ pub(super) struct Services {
     /// Request rate and latency for each (caller, callee) pair of services. A service is identified
     /// by the address of its first instance.
     meters: BTreeMap<(Address, Address), TrafficMeter>,
-    out_of_rotation: BTreeSet<Address>,
-    /// Why each instance last failed its health check.
-    failed_checks: SmallMap<Address, ProbeFailure>,
-    open: OpenStates,
+    pools: PoolWaits,
     /// The index in the log of each start-up that is in progress.
     starting: SmallMap<Address, usize>,
     /// The instances that an autoscaler has added and not yet removed.
@@ -41,18 +38,15 @@ pub(super) struct Services {
 
 impl Services {
     pub fn new(scenario: &Scenario) -> Option<Services> {
-        let (meters, out_of_rotation, failed_checks, open, starting, added) = Default::default();
         let layout = scenario.service_graph()?;
         let calls = OpenCalls::new(layout.clone());
         Some(Services {
             layout,
             calls,
-            meters,
-            out_of_rotation,
-            failed_checks,
-            open,
-            starting,
-            added,
+            meters: BTreeMap::new(),
+            pools: PoolWaits::default(),
+            starting: SmallMap::new(),
+            added: BTreeSet::new(),
             turned_away: BTreeSet::new(),
         })
     }
@@ -120,6 +114,7 @@ impl Services {
             log.add_sample(fact, record, call.sent, latency.0);
             self.note_blocked_workers(seen, call, log);
         }
+        self.note_pool_waits(record, callee, log);
         self.note_queue(seen, callee, log);
     }
 
@@ -154,18 +149,37 @@ impl Services {
         }
     }
 
-    fn on_call_failed(
+    /// Handles the failure of an attempt, which was sent to `instance` if there is one.
+    fn on_attempt_failed(
         &mut self,
+        seen: &Observation<'_>,
+        (caller, service): (Address, Address),
+        instance: Option<Address>,
+        why: CallFailure,
+        log: &mut ConditionLog,
+    ) {
+        let is_timeout = matches!(why, CallFailure::Timeout | CallFailure::Deadline);
+        if is_timeout || why == CallFailure::PoolTimeout {
+            self.note_pool_waits(seen.record, caller, log);
+        }
+        if let Some(callee) = instance {
+            self.note_pool_waits(seen.record, callee, log);
+            if is_timeout
+                && let Some(call) = self.calls.time_out_oldest(caller, callee, seen.record.at)
+            {
+                return self.on_timeout(seen, call, log);
+            }
+        }
+        self.on_call_failed(seen, (caller, instance.unwrap_or(service)), why, log);
+    }
+
+    fn on_call_failed(
+        &self,
         seen: &Observation<'_>,
         (caller, callee): (Address, Address),
         why: CallFailure,
         log: &mut ConditionLog,
     ) {
-        if matches!(why, CallFailure::Timeout | CallFailure::Deadline)
-            && let Some(call) = self.calls.time_out_oldest(caller, callee, seen.record.at)
-        {
-            return self.on_timeout(seen, call, log);
-        }
         let (record, impairment) = (seen.record, seen.cluster.impairment(callee));
         let has_errors = self.layout.of(callee).is_some_and(|it| it.spec.error_rate > Rate::NEVER);
         let is_origin = match why {
@@ -214,23 +228,11 @@ impl Services {
         }
     }
 
-    /// Lists the impaired instances that are still in the load balancer's rotation, and the healthy
-    /// instances that are out of it.
-    fn rotation_facts(&self, seen: &Observation<'_>) -> Vec<Fact> {
-        let misrouted = |node: Address| {
-            let service = self.layout.of(node)?;
-            let has_healthy_instance =
-                || service.copies().any(|it| seen.cluster.impairment(it).is_none());
-            let kind = match (seen.cluster.impairment(node), self.out_of_rotation.contains(&node)) {
-                (Some(impairment), false) if has_healthy_instance() => {
-                    ConditionKind::InRotation(impairment)
-                }
-                (None, true) => ConditionKind::OutOfRotation(*self.failed_checks.get(&node)?),
-                _ => return None,
-            };
-            Some(Fact::at_node(node, kind))
-        };
-        seen.cluster.nodes.iter().copied().filter_map(misrouted).collect()
+    /// Logs the exhausted pools of an instance, at a record that shows harm to one of its requests.
+    fn note_pool_waits(&self, record: &Record, node: Address, log: &mut ConditionLog) {
+        for fact in self.pools.facts(node, &self.layout, &self.calls) {
+            log.add_event(fact, record);
+        }
     }
 
     fn on_enqueued(&self, seen: &Observation<'_>, queue: Address, log: &mut ConditionLog) {
@@ -243,9 +245,15 @@ impl Services {
 
 impl Rule for Services {
     fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let (record, mut has_changed) = (seen.record, seen.cluster.has_changed);
-        let who = record.who.unwrap_or(Address::Monitor(1));
+        let record = seen.record;
+        // A monitor's probes are neither users' requests nor calls between services.
+        let Some(who) = record.who.filter(|who| !matches!(who, Address::Monitor(_))) else {
+            return;
+        };
         match record.what.call_leg() {
+            // This is the request of a health check.
+            Some(CallLeg::Request(to, _))
+                if to == who && self.layout.dependency(who, to).is_none() => {}
             Some(CallLeg::Request(to, call)) => {
                 self.calls.send((who, call), to, record.at);
                 let path = (self.service_address(who), self.service_address(to));
@@ -262,7 +270,7 @@ impl Rule for Services {
         }
         match record.what {
             EventKind::Call(CallEvent::Failed { service, instance, why }) => {
-                self.on_call_failed(seen, (who, instance.unwrap_or(service)), why, log);
+                self.on_attempt_failed(seen, (who, service), instance, why, log);
                 instance.inspect(|it| self.note_stuck_workers(seen, *it, log));
                 if why == CallFailure::Refused || !why.is_sent() {
                     self.turned_away.extend(record.because.first().map(|it| it.id()));
@@ -277,9 +285,6 @@ impl Rule for Services {
                 log.add_event(Fact::between(who, service, kind), record);
             }
             EventKind::Call(CallEvent::Enqueued { .. }) => self.on_enqueued(seen, who, log),
-            EventKind::Call(CallEvent::ProbeFailed { probe: ProbeKind::Readiness, why }) => {
-                self.failed_checks.insert(who, why);
-            }
             // An equivocating node runs a second copy, which starts while the first one serves.
             EventKind::Noted(ProtocolEvent::Instance(InstanceEvent::Starting))
                 if seen.cluster.byzantine_nodes().contains(&who) => {}
@@ -299,19 +304,8 @@ impl Rule for Services {
                 self.calls.remove_caller(who);
                 self.added.remove(&who);
             }
-            EventKind::Noted(ProtocolEvent::Suspects(node))
-            | EventKind::Client(ClientReport::Judged { node, healthy: false, .. }) => {
-                has_changed |= self.out_of_rotation.insert(node);
-            }
-            EventKind::Noted(ProtocolEvent::Trusts(node))
-            | EventKind::Client(ClientReport::Judged { node, healthy: true, .. }) => {
-                has_changed |= self.out_of_rotation.remove(&node);
-            }
             _ => {}
         }
-        if has_changed {
-            let facts = self.rotation_facts(seen);
-            log.set_open_states(&mut self.open, facts, record);
-        }
+        self.pools.observe(record, &self.layout, &self.calls);
     }
 }

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use super::*;
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::ConditionKind;
+use crate::causes::conditions::condition_kind::{ConditionKind, Stay};
 use crate::causes::conditions::condition_log::Condition;
 use crate::causes::conditions::{ConditionDetector, Focus};
 use crate::lab::{Trial, read_scenario};
@@ -102,10 +102,14 @@ fn a_crashed_instance_stays_in_rotation_until_its_health_check_expires() {
         "users": (calls: "50/s", needs: {"api": ()}),
         "api": (copies: 2, check: (every: "200ms", timeout: "100ms", misses: 3)),
     })"#;
-    let rule = |scenario: &Scenario| service_calls::Services::new(scenario).expect("it is a graph");
+    let rule = |scenario: &Scenario| rotation::Rotation::new(scenario).expect("it is a graph");
     let conditions = logged(rule, cluster, r#"CrashStop(node: Node("api.2"))"#);
-    let found =
-        conditions.iter().find(|it| it.fact.kind == ConditionKind::InRotation(Impairment::Down));
+    let found = conditions.iter().find(|condition| {
+        matches!(
+            condition.fact.kind,
+            ConditionKind::InRotation(Impairment::Down, Stay::UntilRemoved)
+        )
+    });
     let until = found.and_then(end).expect("it is removed");
     assert!((2_500_000..=2_710_000).contains(&until.0), "{until}");
 }

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use super::{LISTED_NODES_MAX, Narrator, SentenceContext, SentenceWriter, impairment_phrase};
-use crate::causes::conditions::condition_kind::ConditionKind;
+use crate::causes::conditions::condition_kind::{ConditionKind, Stay};
 use crate::causes::conditions::step::Step;
 use crate::lab::text::service_explanations::Edge;
 use crate::lab::text::{message_label, service_explanations};
-use crate::oracles::finding::{format_exact, format_rounded};
+use crate::oracles::finding::{format_count, format_exact, format_rounded};
 use crate::sim::client::{ANSWER, CALL};
 use crate::sim::{Address, CorruptionSite, DropReason, InstanceEvent, LieKind};
 
@@ -169,6 +169,14 @@ fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
         ConditionKind::WorkersBlocked { .. } => {
             format!("all workers of {} are busy, most of them waiting for {peer}", it.all_nodes)
         }
+        ConditionKind::PoolWait { connections } => {
+            let size = format_count(*connections as usize, "connection");
+            let each = if it.step.nodes().len() > 1 { " per instance" } else { "" };
+            format!(
+                "requests at {} wait for the pool to {peer}, which has {size}{each}",
+                it.all_nodes
+            )
+        }
         ConditionKind::StillWaiting { caller_timeout, callee_timeout } => {
             let (outer, inner) = (format_exact(*caller_timeout), format_exact(*callee_timeout));
             format!(
@@ -233,6 +241,21 @@ fn load_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
     })
 }
 
+/// Says how long the instances of a step stay in rotation.
+fn describe_stay(context: &SentenceContext<'_>, stay: Stay) -> String {
+    let states = context.step.conditions.iter().filter_map(|condition| condition.state());
+    let longest = states.filter_map(|state| Some(state.to?.at.since(state.from.at))).max();
+    match (stay, longest) {
+        (Stay::Throughout, _) => "the whole time".to_owned(),
+        (Stay::UntilRemoved, Some(longest)) => {
+            let up_to = if context.step.conditions.len() > 1 { "up to " } else { "" };
+            let removes = context.verb("its health check removes it", "health checks remove them");
+            format!("for {up_to}{}, until {removes}", format_rounded(longest))
+        }
+        _ => "for part of that time".to_owned(),
+    }
+}
+
 fn routing_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let SentenceContext { node, all_nodes, .. } = it;
     Some(match &it.fact.kind {
@@ -258,12 +281,19 @@ fn routing_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Str
         ConditionKind::BreakerOpens => {
             format!("the circuit breakers of {all_nodes} open")
         }
-        ConditionKind::InRotation(impairment) => {
-            let (state, is) = (impairment_phrase(*impairment, it.node_count), it.verb("is", "are"));
-            format!("{all_nodes} {state}, but {is} still in rotation")
+        ConditionKind::InRotation(impairment, stay) => {
+            let state = impairment_phrase(*impairment, it.node_count);
+            let stays = it.verb("stays", "stay");
+            format!("{all_nodes} {state}, but {stays} in rotation {}", describe_stay(it, *stay))
         }
+        ConditionKind::ReportedInRotation => format!(
+            "{} reports {node} as unhealthy, but a monitor takes no instance out of rotation",
+            it.peer
+        ),
         ConditionKind::OutOfRotation(why) => {
-            let why = service_explanations::why_probe_fails(narrator.layout.as_ref()?, *why);
+            let layout = narrator.layout.as_ref()?;
+            let why =
+                service_explanations::why_probe_fails(layout, layout.of(it.fact.node?)?, *why);
             let runs = it.verb("runs, but is", "run, but are");
             format!(
                 "{all_nodes} {runs} out of rotation: {} health check {why}",

@@ -57,6 +57,8 @@ pub(crate) fn error_name(error: &Finding) -> &'static str {
         "load rise" => "increased load",
         "fails fast" => "calls rejected",
         "workers wait" => "blocked workers",
+        "pool wait" => "pool exhausted",
+        "reported in rotation" => "alert only",
         "in rotation" => "still in rotation",
         "out of rotation" => "readiness probe fails",
         "forgotten writes" => "lost disk state",
@@ -84,6 +86,7 @@ pub(crate) fn is_link(error: &Finding, harm: Harm, can_miss_writes: bool) -> boo
         | "false answer"
         | "gray failure"
         | "false alarm"
+        | "reported in rotation"
         | "breaker open" => false,
         // If quorums need not overlap, a stale read needs no other error.
         "old copy" => can_miss_writes,
@@ -133,6 +136,9 @@ fn describe_ending(kind: &ConditionKind, ending: Ending) -> String {
     let total = match counted {
         Counted::Decisions(..) if count == 1 => return String::new(),
         Counted::DroppedBy(fault) => format!("{fault} drops {}", format_count(count, "message")),
+        Counted::DroppedBesidesProbes(fault) => {
+            format!("monitoring aside, {fault} drops {}", format_count(count, "message"))
+        }
         Counted::MissedBy(node) => format!("{node} misses {}", format_count(count, "message")),
         Counted::Decisions(..) => format_count(count, "time"),
         Counted::FailedWritesRead => {
@@ -289,7 +295,7 @@ impl Narrator {
         // A state that few of the harmed requests met must not read as if it lasted.
         match fact.kind {
             _ if !step.is_marginal || step.main().state().is_none() => text,
-            ConditionKind::InRotation(_) => format!("{text} for a while"),
+            ConditionKind::InRotation(..) | ConditionKind::ReportedInRotation => text,
             _ => format!("for a while, {text}"),
         }
     }

@@ -98,6 +98,10 @@ pub(super) fn mechanism_warning(
         Mechanism::Retry => (per_dependency, "`attempts: 3` in `depends_on`"),
         Mechanism::RetryBudget => (per_dependency, "`retry_budget: 0.1` in `depends_on`"),
         Mechanism::CircuitBreaker => (per_dependency, "`circuit_breaker: ()` in `depends_on`"),
+        Mechanism::DeepCheck | Mechanism::Ejection if scenario.monitors.is_empty() => (
+            "a `Mesh` configures a health check for each service",
+            "`health_check: (sends_request: true)` in the service",
+        ),
         Mechanism::Checksum | Mechanism::Scrub => NO_DATA,
         Mechanism::DiskWatchdog if !has_queue => NO_DISK,
         // If the scenario sets its `service` field, do not warn about the mechanisms below. That
