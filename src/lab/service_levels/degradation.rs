@@ -66,6 +66,12 @@ impl Baseline {
             || request.state == State::Partial && self.own.partial == 0
     }
 
+    /// Like `has_never_seen`, for all streams. A rare kind can have missed the usual failures by chance.
+    fn has_nobody_seen(&self, request: &Request) -> bool {
+        request.is_failure() && self.background.failed() == 0
+            || request.state == State::Partial && self.background.partial == 0
+    }
+
     /// Marks an unanswered request as overdue if it has waited far longer than usual, and also
     /// longer than the slowest successful request. Without the second condition, a service that is
     /// merely slow would appear to fail.
@@ -104,14 +110,14 @@ impl Baseline {
             }
             let is_partial = request.state == State::Partial;
             let is_outlier = request.state != State::Failed && self.is_outlier(request.latency);
-            let is_unseen = self.has_never_seen(request);
-            unseen_in_a_row = if is_unseen { unseen_in_a_row + 1 } else { 0 };
+            unseen_in_a_row = if self.has_never_seen(request) { unseen_in_a_row + 1 } else { 0 };
 
             let is_unprecedented = request.is_failure() && are_failures_new
                 || is_partial && are_partials_new
                 || is_outlier;
-            let continues = (is_unseen || is_outlier) && successes_since < PROBATION
-                || request.is_failure() && successes_since == 0;
+            let continues = (self.has_nobody_seen(request) || is_outlier)
+                && successes_since < PROBATION
+                || (request.is_failure() || unseen_in_a_row > 0) && successes_since == 0;
             let mut is_degraded = is_unprecedented && request.phase == Phase::During
                 || continues && degraded.last.is_some()
                 || unseen_in_a_row >= RELAPSE_MIN;
@@ -150,8 +156,9 @@ impl Baseline {
         let since = last_success.map_or(0, |index| index + 1);
         let is_bad = |index: &usize| decided[*index].is_failure() || hangs(decided[*index]);
         let bad: Vec<usize> = (since..decided.len()).filter(is_bad).collect();
-        let chance = libm::pow(self.usual_rate(self.own.failed()), bad.len() as f64);
-        if self.own.failed() > 0 && chance >= CHANCE_MAX {
+        let usual = if self.own.failed() > 0 { self.own } else { self.background };
+        let rate = usual.failed() as f64 / usual.requests.max(1) as f64;
+        if libm::pow(rate, bad.len() as f64) >= CHANCE_MAX {
             return None;
         }
         bad.last().copied()

@@ -18,18 +18,21 @@ struct Group<'a> {
     streams: Vec<&'a [Request]>,
     /// The requests of all its streams, in the order in which they began.
     requests: Vec<&'a Request>,
+    /// Whether no request of any group failed before the faults.
+    were_all_healthy: bool,
 }
 
 pub fn check(verdicts: &mut Verdicts, trace: &Trace, reported: &Value) {
     let periods = requests::periods(trace);
     let streams = requests::streams(trace, &periods);
+    let were_all_healthy = streams.iter().all(|stream| was_healthy(stream));
     for level in list(&reported["service_levels"]) {
         let name = level["name"].as_str().expect("a name");
         let own = streams.iter().map(Vec::as_slice).filter(|stream| stream[0].is_in(name));
         let streams: Vec<&[Request]> = own.collect();
         let mut requests: Vec<&Request> = streams.iter().copied().flatten().collect();
         requests.sort_by_key(|request| request.start);
-        let group = Group { level, periods: &periods, streams, requests };
+        let group = Group { level, periods: &periods, streams, requests, were_all_healthy };
         group.check_statistics(verdicts);
         group.check_recovery(verdicts);
         for objective in list(&reported["slo"]).iter().filter(|row| row["name"] == name) {
@@ -123,7 +126,9 @@ impl Group<'_> {
         };
         for stream in self.streams.iter().filter(|stream| was_healthy(stream)) {
             judge("no outage follows the recovery", !self.has_outage_after(stream, delay));
-            judge("a recovered run does not end in failure", !ends_in_failure(stream));
+            if self.were_all_healthy {
+                judge("a recovered run does not end in failure", !ends_in_failure(stream));
+            }
         }
     }
 
