@@ -98,8 +98,12 @@ impl ConditionDetector {
     pub fn ending(&self, step: &Step<'_>) -> Option<Ending> {
         use ConditionKind as K;
         let (main, until) = (step.main(), || self.end_of(step.main()).map(Ending::Until));
-        let total =
-            |it| self.totals.counts.get(&it).map(|(count, last)| Ending::Total(it, *count, *last));
+        let total = |counted| {
+            self.totals
+                .counts
+                .get(&counted)
+                .map(|(count, last)| Ending::Total(counted, *count, *last))
+        };
         match main.fact.kind {
             K::Reported(property, _) if CLEARED_WHEN_OVER.contains(&property) => until(),
             K::QuorumLost { total, needed, .. }
