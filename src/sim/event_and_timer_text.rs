@@ -64,7 +64,7 @@ pub(crate) fn note_text(note: &str) -> &str {
         COMMAND_REJECTED => "rejects a command that would stop the last instances",
         COMMAND_ABORTED => "aborts its command, which the safety check rejected",
         OUTAGE_NOTICED => "the outage is noticed and diagnosis begins",
-        SELF_UNHEALTHY => "its health check cannot reach its dependencies, so it reports unhealthy",
+        SELF_UNHEALTHY => "its health check keeps failing, so it reports unhealthy",
         RAMPING_UP => "ramping traffic back up after a long outage",
         COLD_CACHE => "its cache is cold, so requests go to its dependencies",
         STALE_CACHE => "it cannot refresh its cache, so it serves stale data",

@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ConditionDetector;
 use super::condition_kind::ConditionKind;
 use super::condition_log::{Condition, ConditionLog, Fact};
+use super::monitoring::Monitoring;
 use super::step::Step;
+use crate::lab::Scenario;
 use crate::sim::{Address, DecisionKind, DropReason, EventKind, FaultId, Instant, Record};
 
 /// The errors of oracles that are over when they are cleared. Others are merely no longer watched.
@@ -16,7 +18,7 @@ const CLEARED_WHEN_OVER: [&str; 4] = ["no leader", "two leaders", "stale leader"
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Counted {
     DroppedBy(FaultId),
-    /// Like `DroppedBy`, for a fault that also drops a monitor's probes, which are not counted.
+    /// Like `DroppedBy`, for a fault that also drops probes, which are not counted.
     DroppedBesidesProbes(FaultId),
     /// Messages to a node that is down.
     MissedBy(Address),
@@ -39,18 +41,24 @@ impl Ending {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Totals {
+    monitoring: Monitoring,
     counts: BTreeMap<Counted, (u64, Instant)>,
-    /// The faults that have dropped a message to or from a monitor.
+    /// The faults that have dropped a probe or its response.
     drop_probes: BTreeSet<FaultId>,
 }
 
 impl Totals {
+    pub fn new(scenario: &Scenario) -> Totals {
+        let monitoring = Monitoring::new(scenario);
+        Totals { monitoring, counts: BTreeMap::new(), drop_probes: BTreeSet::new() }
+    }
+
     pub fn observe(&mut self, record: &Record) {
         let counted = match (&record.what, record.who, record.decision()) {
             (EventKind::Withheld { why: DropReason::Fault(fault), from, .. }, Some(to), _)
-                if [*from, to].iter().any(|end| matches!(end, Address::Monitor(_))) =>
+                if self.monitoring.includes(*from, to) =>
             {
                 self.drop_probes.insert(*fault);
                 return;

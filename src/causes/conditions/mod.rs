@@ -12,6 +12,7 @@ pub(crate) mod condition_log;
 pub(crate) mod ending;
 pub(crate) mod exposure;
 pub(crate) mod fault_links;
+mod monitoring;
 pub(crate) mod request_fates;
 mod rules;
 pub(crate) mod select_relevant;
@@ -143,7 +144,7 @@ impl ConditionDetector {
             rules: rules::rules_for(scenario),
             log: ConditionLog::default(),
             fates: RequestFates::new(scenario),
-            totals: Totals::default(),
+            totals: Totals::new(scenario),
             throughput: Throughput::new(scenario),
             values: ValueNames::default(),
             has_few_values: scenario.protocol.facts().decides_once || scenario.is_scripted(),

@@ -63,7 +63,8 @@ fn recount(trace: &Trace, condition: &Condition, words: &str) -> Vec<Instant> {
     let is_left_out = |record: &Record| {
         let EventKind::Withheld { from, .. } = record.what else { return false };
         let is_monitor = |end: &Address| matches!(end, Address::Monitor(_));
-        besides_probes.is_some() && record.who.iter().chain([&from]).any(is_monitor)
+        let is_probe = record.who == Some(from) || record.who.iter().chain([&from]).any(is_monitor);
+        besides_probes.is_some() && is_probe
     };
     let words = besides_probes.unwrap_or(words);
     let example = trace.get(condition.first().event).decision().map(|(who, it)| (who, it.kind));

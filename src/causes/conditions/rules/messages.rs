@@ -6,9 +6,9 @@ use super::Rule;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::causes::conditions::monitoring::Monitoring;
 use crate::causes::trace::index::noise;
 use crate::lab::Scenario;
-use crate::lab::scenario::ServiceGraph;
 use crate::lab::scenario::facts::Facts;
 use crate::lab::scenario::message_facts::{MessageFacts, Payload};
 use crate::oracles::finding_facts::Request;
@@ -30,31 +30,22 @@ pub(super) struct Messages {
     /// The arrivals of those writes at a node, and the messages with which it passed them on.
     carriers: BTreeMap<EventId, Request>,
     facts: &'static Facts,
-    layout: Option<ServiceGraph>,
+    monitoring: Monitoring,
 }
 
 impl Messages {
     pub fn new(scenario: &Scenario) -> Messages {
         let (in_flight, writes, carriers) = Default::default();
         let facts = scenario.protocol.facts();
-        let layout = scenario.service_graph();
+        let monitoring = Monitoring::new(scenario);
         Messages {
             normal_latency: noise(&scenario.network),
             in_flight,
             writes,
             carriers,
             facts,
-            layout,
+            monitoring,
         }
-    }
-
-    /// Returns whether a message is a monitor's probe, the request of a health check, or the response
-    /// to either.
-    fn is_monitoring(&self, from: Address, to: Address) -> bool {
-        let is_health_check =
-            |layout: &ServiceGraph| from == to && layout.dependency(from, to).is_none();
-        [from, to].iter().any(|end| matches!(end, Address::Monitor(_)))
-            || self.layout.as_ref().is_some_and(is_health_check)
     }
 
     /// Returns the client request that a message belongs to, if the message's traced fields
@@ -102,7 +93,7 @@ impl Rule for Messages {
                 let Some(sent) = send.and_then(|send| self.in_flight.remove(&send)) else { return };
                 let latency = record.at.since(sent);
                 if latency.0 > self.normal_latency.0 * LATE_FACTOR
-                    && !self.is_monitoring(*from, who)
+                    && !self.monitoring.includes(*from, who)
                 {
                     let fault = record
                         .because
@@ -124,7 +115,7 @@ impl Rule for Messages {
                 // Skip client requests to a crashed node; they are logged as client timeouts
                 // instead.
                 let is_attempt = detail.kind == &CALL && why == DropReason::Down;
-                if !self.is_monitoring(*from, who) && !is_attempt {
+                if !self.monitoring.includes(*from, who) && !is_attempt {
                     log.add_event(fact(ConditionKind::Dropped(why)), record);
                 }
                 let request = self.request(detail, [*from, who]).filter(|_| detail.kind != &CALL);

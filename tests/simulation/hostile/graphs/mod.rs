@@ -72,7 +72,7 @@ impl Shrinkable for GraphCase {
             if now >= Instant::ZERO + scenario.until {
                 return Some(Failure { claim: Claim::Service, detail });
             }
-            now = now + LOOK_EVERY;
+            now += LOOK_EVERY;
         }
     }
 

@@ -73,7 +73,7 @@ impl Recovery {
             EventKind::Sent { to, detail } => {
                 match detail.kind.name {
                     "Response" => {
-                        _ = self.signs.insert((who, Sign::Serves(first_instance(graph, *to))))
+                        self.signs.insert((who, Sign::Serves(first_instance(graph, *to))));
                     }
                     "Promoted" => self.of(who).claims_promotion = true,
                     "Fetch" => self.of(who).claims_promotion = false,
