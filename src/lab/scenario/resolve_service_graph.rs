@@ -286,7 +286,7 @@ fn amplification_fixes(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<Stri
     for (field, depends_on, uses_worker) in
         [("health_check", check.dependencies(), check.uses_worker)]
             .into_iter()
-            .chain(liveness.map(|it| ("liveness", &it.depends_on[..], it.uses_worker)))
+            .chain(liveness.map(|probe| ("liveness", &probe.depends_on[..], probe.uses_worker)))
     {
         probes.extend((!depends_on.is_empty()).then(|| format!("{name}.{field}.depends_on = []")));
         probes.extend(uses_worker.then(|| format!("{name}.{field}.uses_worker = false")));

@@ -130,7 +130,8 @@ impl Step<'_> {
     /// Applies the primary's log entries up to the time `target`. A replica that lags far behind
     /// gets only part of the way, because the `catch_up` setting limits its speed.
     fn apply_log(&mut self, spec: &ReplicaSpec, target: Instant) {
-        let (state, now) = (&mut self.state.recovery.replication, self.out.true_time());
+        let now = self.out.true_time();
+        let state = &mut self.state.recovery.replication;
         // `elapsed` is the time that the replica had for applying the log. Cap it at two fetch
         // intervals: a longer gap means that it was disconnected and could apply nothing.
         let elapsed = now.since(state.applied_at).min(Span(spec.interval.0 * 2));
@@ -198,7 +199,8 @@ impl Step<'_> {
     /// Demotes a promoted replica when the original primary takes over again. This planned failback
     /// loses no writes.
     pub(super) fn step_down(&mut self) {
-        let (state, now) = (&mut self.state.recovery.replication, self.out.true_time());
+        let now = self.out.true_time();
+        let state = &mut self.state.recovery.replication;
         if state.failover.promoted_log_length.take().is_some() {
             (state.as_of, state.applied_at) = (now, now);
             state.fetched = Some(Position { writes: state.writes, as_of: now });
