@@ -85,8 +85,8 @@ pub struct Breaker {
     spec: BreakerSpec,
     /// Whether the breaker is enabled.
     pub on: bool,
-    /// Each circuit, keyed by node (or by `None` if one circuit covers the whole cluster). A circuit
-    /// without an entry is closed and has no recorded failures.
+    /// Each circuit, keyed by node (or by `None` if one circuit covers the whole cluster). A
+    /// circuit without an entry is closed and has no recorded failures.
     circuits: SmallMap<Option<Address>, Entry>,
     /// Number of changes of state in all circuits.
     generation: u32,
@@ -218,8 +218,8 @@ impl Breaker {
         }
     }
 
-    /// Records a failed attempt at `node`, unless its circuit is open. Returns the new circuit state
-    /// if it changed.
+    /// Records a failed attempt at `node`, unless its circuit is open. Returns the new circuit
+    /// state if it changed.
     pub fn failed(&mut self, node: Address, now: Instant) -> Option<Circuit> {
         if !self.on {
             return None;

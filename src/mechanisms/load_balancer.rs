@@ -123,7 +123,8 @@ impl LoadBalancer {
         })
     }
 
-    /// Returns the number of instances that may be selected, which includes unhealthy ones in a panic.
+    /// Returns the number of instances that may be selected, which includes unhealthy ones in a
+    /// panic.
     pub(crate) fn selectable(&self) -> usize {
         self.candidates().count()
     }

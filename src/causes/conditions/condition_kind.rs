@@ -170,7 +170,8 @@ pub(crate) enum ConditionKind {
     WorkersBlocked {
         workers: u32,
     },
-    /// A request suffers at the node while calls wait for the node's pool of `connections` to the peer.
+    /// A request suffers at the node while calls wait for the node's pool of `connections` to the
+    /// peer.
     PoolWait {
         connections: u32,
     },

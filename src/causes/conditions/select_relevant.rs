@@ -147,7 +147,8 @@ fn drop_stray_unread_messages(steps: &mut Vec<Step<'_>>) {
     });
 }
 
-/// Keeps a monitor's report only if many harmed requests went to an instance that stayed in rotation.
+/// Keeps a monitor's report only if many harmed requests went to an instance that stayed in
+/// rotation.
 fn drop_stray_monitor_reports(steps: &mut Vec<Step<'_>>) {
     let in_rotation = steps.iter().filter(|step| {
         matches!(step.main().fact.kind, ConditionKind::InRotation(..)) && !step.is_marginal

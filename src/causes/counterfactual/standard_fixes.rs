@@ -1,8 +1,8 @@
 //! The standard fixes for particular failures of a service graph.
 //!
 //! A larger pool or one more retry often removes more failures from a run, but a reader should also
-//! learn the usual answer to the step that the explanation names. So these changes are always tried,
-//! and are listed if reruns confirm them.
+//! learn the usual answer to the step that the explanation names. So these changes are always
+//! tried, and are listed if reruns confirm them.
 
 use std::collections::BTreeSet;
 

@@ -66,7 +66,8 @@ impl Baseline {
             || request.state == State::Partial && self.own.partial == 0
     }
 
-    /// Like `has_never_seen`, for all streams. A rare kind can have missed the usual failures by chance.
+    /// Like `has_never_seen`, for all streams. A rare kind can have missed the usual failures by
+    /// chance.
     fn has_nobody_seen(&self, request: &Request) -> bool {
         request.is_failure() && self.background.failed() == 0
             || request.state == State::Partial && self.background.partial == 0
@@ -102,8 +103,8 @@ impl Baseline {
         let mut successes_since = 0;
         let mut unseen_in_a_row = 0;
         for (index, request) in requests.iter().enumerate() {
-            // After a long enough streak of normal requests, reset the CUSUM tests. Evidence from one
-            // degradation must not count towards detecting the next.
+            // After a long enough streak of normal requests, reset the CUSUM tests. Evidence from
+            // one degradation must not count towards detecting the next.
             let streak = degraded.normal_streak_needed();
             if degraded.last.is_some_and(|last| index == last + 1 + streak) {
                 tests = fresh;
@@ -135,8 +136,9 @@ impl Baseline {
         degraded
     }
 
-    /// Returns whether a symptom first appeared with the fault. A baseline can lack it by chance, so
-    /// its rate during the fault must also be over three times its earlier rate across all traffic.
+    /// Returns whether a symptom first appeared with the fault. A baseline can lack it by chance,
+    /// so its rate during the fault must also be over three times its earlier rate across all
+    /// traffic.
     fn is_new(&self, count: fn(&Stats) -> u64, during: &Stats) -> bool {
         let all = &self.background;
         let expected = (count(all) * during.requests).div_ceil(all.requests.max(1));

@@ -298,8 +298,8 @@ impl ServiceLevels {
 }
 
 /// Returns a latency percentile: the highest of those of the successful requests, the finished ones
-/// and all of them. Omitting timeouts or requests that still wait, or including requests that failed
-/// fast, could each make the latency look better than it was.
+/// and all of them. Omitting timeouts or requests that still wait, or including requests that
+/// failed fast, could each make the latency look better than it was.
 fn latency(requests: &[&Request], percent: usize) -> Option<Span> {
     let of = |is_included: fn(&Request) -> bool| {
         let included = requests.iter().filter(|request| is_included(request));

@@ -1,7 +1,8 @@
 //! Decides whether and when each stream of requests recovered from the faults.
 //!
 //! A stream has recovered when enough successes follow its last degraded request. Nothing else is
-//! evidence: not a request in flight, not the absence of requests, and not the start of another fault.
+//! evidence: not a request in flight, not the absence of requests, and not the start of another
+//! fault.
 
 use super::degradation::{Baseline, PROBATION};
 use super::{FaultPeriod, Phase, Request, State, Stats};
@@ -117,7 +118,8 @@ impl Stream<'_> {
             by_period[request.period].push(*request);
         }
         let Some(final_period) = by_period.iter().rposition(|own| !own.is_empty()) else { return };
-        // The requests since the last recovery. They span several periods if a fault begins too soon.
+        // The requests since the last recovery. They span several periods if a fault begins too
+        // soon.
         let mut open: Vec<&Request> = Vec::new();
         // The end of the first of those periods that the degradation outlasted.
         let mut outlasted: Option<Instant> = None;

@@ -3,9 +3,10 @@
 use super::*;
 use crate::lab::scenario::slo::{Objectives, Slo};
 
-/// Measures one request a second. A letter is its fate: `.` succeeds, `x` fails, `p` is partial, `L`
-/// succeeds after 9 s, `T` times out in the next second, `?` is in flight, and a space is no request.
-/// A `#` in `faults` marks a second in which a fault is active. `baseline` comes before both.
+/// Measures one request a second. A letter is its fate: `.` succeeds, `x` fails, `p` is partial,
+/// `L` succeeds after 9 s, `T` times out in the next second, `?` is in flight, and a space is no
+/// request. A `#` in `faults` marks a second in which a fault is active. `baseline` comes before
+/// both.
 fn measure(baseline: &str, faults: &str, fates: &str) -> ServiceLevels {
     let second = |index: usize| Instant::ZERO + Span::secs(index as u64);
     let now = second(baseline.len() + fates.len());

@@ -163,7 +163,7 @@ fn a_real_health_check_is_offered_deep_in_a_graph_but_not_for_a_crash() {
 fn a_real_health_check_ends_the_stay_in_rotation_and_is_no_call() {
     let check = r#"api.health_check=(sends_request: true, interval: "2s")"#;
     let text = report(THREE_APIS, NEVER_ANSWERS, &["--full", "--set", check]);
-    assert_says(&text, &["s, until its health check removes it"]);
+    assert_says(&text, &["s before its health check removes it"]);
     for phrase in ["whole time", "api → api", "from api.2", "dependencies"] {
         assert!(!text.contains(phrase), "`{phrase}` is in: {text}");
     }

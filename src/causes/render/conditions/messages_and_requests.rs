@@ -250,7 +250,7 @@ fn describe_stay(context: &SentenceContext<'_>, stay: Stay) -> String {
         (Stay::UntilRemoved, Some(longest)) => {
             let up_to = if context.step.conditions.len() > 1 { "up to " } else { "" };
             let removes = context.verb("its health check removes it", "health checks remove them");
-            format!("for {up_to}{}, until {removes}", format_rounded(longest))
+            format!("for {up_to}{} before {removes}", format_rounded(longest))
         }
         _ => "for part of that time".to_owned(),
     }

@@ -42,7 +42,8 @@ impl Step<'_> {
         if let Some(instance) = attempt.sent_to() {
             self.state.lines[attempt.dependency].balancer.finish_request(instance);
         }
-        // The connection goes to the next attempt at once, so the breaker must know the result first.
+        // The connection goes to the next attempt at once, so the breaker must know the result
+        // first.
         if self.out.has_rules_of_0_7() && end != AttemptEnd::Cancelled {
             self.end_use_of_pool(id, attempt, end);
             self.return_permit(attempt, end);

@@ -143,7 +143,8 @@ impl Job {
         }
     }
 
-    /// Gives up a connection to `dependency` that the current step holds. Returns whether it had one.
+    /// Gives up a connection to `dependency` that the current step holds. Returns whether it had
+    /// one.
     pub fn take_held_connection(&mut self, dependency: usize) -> bool {
         let of_step = &self.held_connections[self.held_before_step..];
         let Some(place) = of_step.iter().position(|held| *held == dependency) else { return false };

@@ -4,7 +4,8 @@ use crate::hostile::cluster::{Cluster, Section, Service};
 use crate::hostile::dice::Dice;
 use crate::hostile::faults::Kind;
 
-/// No node is lost, and no loss lasts, because a budget or a breaker may then rightly refuse a retry.
+/// No node is lost, and no loss lasts, because a budget or a breaker may then rightly refuse a
+/// retry.
 pub fn client_mechanisms(dice: &mut Dice) -> Cluster {
     let protocol = dice.pick(&["Raft", "Raft", "TwoPhaseCommit", "MultiPaxos", "Pbft"]);
     let mut cluster = Cluster::new(protocol, if protocol == "Pbft" { 4 } else { 3 }, dice);

@@ -132,7 +132,8 @@ impl Group<'_> {
         }
     }
 
-    /// Returns whether some period's time of recovery is that of a bad request, which successes follow.
+    /// Returns whether some period's time of recovery is that of a bad request, which successes
+    /// follow.
     fn recovers_at(&self, instant: impl Fn(&Period) -> u64, time: u64) -> bool {
         self.periods.iter().map(instant).any(|at| {
             self.streams.iter().any(|stream| {
@@ -161,7 +162,8 @@ impl Group<'_> {
         })
     }
 
-    /// Returns whether some stream has not been normal for far longer than it was between bad requests.
+    /// Returns whether some stream has not been normal for far longer than it was between bad
+    /// requests.
     fn has_recent_trouble(&self) -> bool {
         self.streams.iter().any(|stream| {
             let since = &stream[stream.iter().take_while(|one| one.phase == "before").count()..];
