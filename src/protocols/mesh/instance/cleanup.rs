@@ -1,7 +1,7 @@
 //! The end of attempts and jobs, whatever the reason.
 //!
-//! Only this file removes an attempt or a job. A response, a timeout, a cancellation and the end of
-//! the process therefore all release the same things:
+//! In a run, only this file removes an attempt or a job. A response, a timeout, a cancellation and
+//! the end of the process therefore all release the same things:
 //!
 //! | Work | Releases |
 //! |---|---|

@@ -9,7 +9,7 @@ use super::lifecycle::Liveness;
 use super::long_outage::Recovery;
 use super::message_queue::Backlog;
 use super::readiness::Readiness;
-use crate::mechanisms::circuit_breaker::{Breaker, Permit};
+use crate::mechanisms::circuit_breaker::{Breaker, Ending, Permit};
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
 use crate::protocols::mesh::human_operators::People;
@@ -340,5 +340,28 @@ impl State {
 
     pub(crate) fn workers(&self, part: &ResolvedService) -> u32 {
         self.recovery.workers.unwrap_or(part.spec.workers)
+    }
+
+    /// Drops all active and queued work, and reports nothing. This is for programs that step an
+    /// instance themselves: the simulator also re-arms the timers that depend on that work.
+    pub fn drop_work(&mut self) {
+        for attempt in std::mem::take(&mut self.attempts).into_values() {
+            if let Stage::Sent(permit) = attempt.stage {
+                let dependency = &mut self.lines[attempt.dependency];
+                dependency.balancer.finish_request(permit.node);
+                dependency.breaker.finish(permit, Ending::Abandoned, Instant::ZERO);
+            }
+        }
+        for dependency in &mut self.lines {
+            dependency.connections_in_use = 0;
+            dependency.waiting.clear();
+        }
+        self.busy = 0;
+        self.full = false;
+        self.check = None;
+        self.liveness.probe = None;
+        self.connections.close_all();
+        self.queue.clear();
+        self.jobs.clear();
     }
 }
