@@ -32,6 +32,8 @@ use crate::sim::{FaultId, Instant, Span};
 /// How far before a violation to look for abnormal conditions, if no causing fault provides a start
 /// time.
 const LOOK_BACK: Span = Span::secs(2);
+/// How long after its healing a fault is no longer said to contribute to a new outage.
+const BYGONE_AFTER: Span = Span::secs(10);
 
 impl CauseAnalysis {
     /// Returns the fault → error → failure chain, based on the reruns completed so far.
@@ -132,10 +134,23 @@ impl CauseAnalysis {
             Some(Named { fault: *fault, via: proposal.map_or(*effect, |it| it.via), confirmed })
         });
         let mut named: Vec<Named> = named.collect();
+        if !named.iter().all(|named| self.is_bygone(named, original)) {
+            named.retain(|named| !self.is_bygone(named, original));
+        }
         if named.iter().any(|named| self.preferred_faults.contains(&named.fault)) {
             named.retain(|named| self.preferred_faults.contains(&named.fault));
         }
         named
+    }
+
+    /// Returns whether a fault was healed long before an outage that happens without it too. Such a
+    /// fault changes the size of the outage only by chance, for example through which node leads.
+    fn is_bygone(&self, named: &Named, original: &OriginalRun) -> bool {
+        let began =
+            self.failures.iter().map(|failure| failure.at).fold(self.finding.at, Instant::min);
+        named.confirmed != Confirmed::ButFor
+            && self.failure_window.harm.is_some_and(Harm::is_per_request)
+            && original.ends.get(&named.fault).is_some_and(|end| *end + BYGONE_AFTER < began)
     }
 
     /// Returns the intermediate errors between the faults and the finding, each with the time at

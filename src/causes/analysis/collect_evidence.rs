@@ -72,6 +72,8 @@ pub(super) struct OriginalRun {
     pub slice: Slice,
     /// When each fault was first applied, and the record of its first effect.
     pub onsets: BTreeMap<FaultId, (Instant, EventId)>,
+    /// When each fault was healed, if it was.
+    pub ends: BTreeMap<FaultId, Instant>,
     /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
     /// What each fault applied.
@@ -104,6 +106,12 @@ impl OriginalRun {
                 onsets.entry(fault).or_insert((record.at, effect));
             }
         }
+        let mut ends = BTreeMap::new();
+        for record in index.levers.keys().filter_map(|id| memory.record(*id)) {
+            if let EventKind::Healed(fault) = record.what {
+                ends.insert(fault, record.at);
+            }
+        }
         let suspects: Vec<FaultId> = slice.proposals.iter().map(|it| it.fault).collect();
         let begin = index.levers.iter().find(|(_, fault)| suspects.contains(fault));
         let begin = begin.map_or(finding.event, |(id, _)| *id);
@@ -125,6 +133,7 @@ impl OriginalRun {
             pinned_inputs,
             slice,
             onsets,
+            ends,
             targets,
             primitives,
             containments,

@@ -220,6 +220,8 @@ pub(crate) enum ConditionKind {
     ClockJump(i64),
     /// The node's clock runs fast or slow by this many parts per million.
     ClockDrift(i32),
+    /// The node's clock has fallen behind, and it relies on a lease that another node now holds.
+    LeaseOverrun,
     /// The node served the read that violated a guarantee. `write` wrote the value, if any did.
     BadRead {
         read: Request,
@@ -482,6 +484,7 @@ impl ConditionKind {
             Self::DiskLoss => ("forgotten writes", (Both, Key)),
             Self::VoteAfterDiskLoss { .. } => ("vote after disk loss", (Safety, Deciding)),
             Self::ClockJump(_) | Self::ClockDrift(_) => ("wrong clock", (Both, Supporting)),
+            Self::LeaseOverrun => ("wrong clock", (Safety, Deciding)),
             Self::BadRead { write: None, value: Some(_), .. } => ("false answer", (Safety, Key)),
             Self::BadRead { .. } => ("old copy", (Safety, Key)),
             Self::UnfinishedWrite { .. } => ("unfinished write", (Safety, Deciding)),

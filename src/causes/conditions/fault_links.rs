@@ -82,6 +82,7 @@ pub(crate) fn troubled_nodes(fact: &Fact) -> Vec<(Option<Impairment>, Address)> 
         | K::ReportedInRotation
         | K::TransactionOutcome { .. }
         | K::BadRead { .. }
+        | K::LeaseOverrun
         | K::UnfinishedWrite { .. }
         | K::Retries => Vec::new(),
         _ => own(None),
@@ -141,6 +142,7 @@ pub(super) fn shows(fact: &Fact, fault: FaultId, primitive: &FaultPrimitive) -> 
             _,
         ) => *by == fault,
         (K::Attempts(fates), _) if fates.iter().any(|it| it.0 == dropped) => true,
+        (K::BadRead { value: Some(_), write: None, .. }, P::Corrupt { .. }) => is_at_target,
         // These faults stop no node, so only particular conditions show them.
         (kind, P::Surge { .. } | P::Burst { .. }) => {
             matches!(kind, K::LoadRise { .. } | K::OverCapacity { .. } | K::QueueFull | K::Queueing)
@@ -152,7 +154,6 @@ pub(super) fn shows(fact: &Fact, fault: FaultId, primitive: &FaultPrimitive) -> 
                     && matches!(
                         kind,
                         D::TimesOut(..)
-                            | D::ReadsLocally { has_lease: true }
                             | D::LeaseExpires
                             | D::PhiExceeded(_)
                             | D::ForgetsDelete { .. }

@@ -113,6 +113,9 @@ pub(crate) fn explanation_steps<'a>(
     let mut all: Vec<Step> = groups.into_values().map(|it| failure.step(it, &exposure)).collect();
     all.retain(|it| it.count() >= it.main().fact.kind.occurrences_min());
     violation::drop_later_losses(&mut all);
+    if failure.class == ExplainedFailures::Safety {
+        violation::drop_bystanders_of_read(&mut all, log);
+    }
     drop_stray_unread_messages(&mut all);
     drop_stray_monitor_reports(&mut all);
     let outcomes: Vec<Step> =
@@ -317,6 +320,10 @@ impl Failure<'_> {
             if self.class != ExplainedFailures::Liveness {
                 limit =
                     violation::weigh(step, exposure.log, self.class == ExplainedFailures::Safety);
+            }
+            if self.class == ExplainedFailures::Safety && violation::is_takeover(step, exposure.log)
+            {
+                step.importance = Importance::Key;
             }
             if self.focus.is_of_queue && violation::follows_redelivery(step, exposure.log) {
                 (step.is_on_path, limit) = (false, Importance::Supporting);

@@ -105,6 +105,21 @@ impl<'a> Step<'a> {
         self.conditions.iter().map(|condition| condition.events().len() as u64).sum()
     }
 
+    /// Returns whether each of the step's nodes has more than one of its events.
+    pub fn recurs_at_each_node(&self) -> bool {
+        self.nodes().into_iter().all(|node| {
+            let own = self.conditions.iter().filter(|condition| condition.fact.node == Some(node));
+            own.flat_map(|condition| condition.events()).count() > 1
+        })
+    }
+
+    /// Counts the separate periods of a state. One that begins as another ends continues it.
+    pub fn periods(&self) -> usize {
+        let states = || self.conditions.iter().filter_map(|condition| condition.state());
+        let ends: BTreeSet<_> = states().filter_map(|state| Some(state.to?.at)).collect();
+        states().filter(|state| !ends.contains(&state.from.at)).count()
+    }
+
     pub fn nodes(&self) -> BTreeSet<Address> {
         self.conditions.iter().filter_map(|condition| condition.fact.node).collect()
     }

@@ -1,13 +1,14 @@
 //! Decides which steps led to one particular violation. Many requests run at once, so an event of the
 //! right kind may be about another.
 
+use std::collections::BTreeSet;
+
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::{ABOUT_FAILURE, Condition, ConditionLog};
 use super::step::Step;
-use crate::sim::DecisionKind;
-use crate::sim::EventId;
 use crate::sim::client::ANSWER;
 use crate::sim::event_and_timer_text::REDELIVERING;
+use crate::sim::{Address, DecisionKind, DropReason, EventId};
 
 /// Returns the occurrence of a step that led to a single violation: one about its own requests,
 /// or else the latest that is its causal ancestor.
@@ -49,6 +50,36 @@ pub(super) fn weigh(step: &mut Step<'_>, log: &ConditionLog, is_safety: bool) ->
     };
     step.is_on_path &= !is_elsewhere && !is_bystander;
     if is_bystander { Importance::Minor } else { Importance::Deciding }
+}
+
+/// Returns the node that served the read which shows the violation, if a read does.
+fn server_of_bad_read(log: &ConditionLog) -> Option<Address> {
+    let mut facts = log.conditions.iter().map(|condition| &condition.fact);
+    facts.find(|fact| matches!(fact.kind, ConditionKind::BadRead { .. }))?.node
+}
+
+/// Returns whether a step is the election of the node that went on to serve the bad read.
+pub(super) fn is_takeover(step: &Step<'_>, log: &ConditionLog) -> bool {
+    let fact = &step.main().fact;
+    matches!(fact.kind, ConditionKind::Elected { .. }) && fact.node == server_of_bad_read(log)
+}
+
+/// Removes the steps that lead up to a bad read in time, but play no part in it.
+pub(super) fn drop_bystanders_of_read(steps: &mut Vec<Step<'_>>, log: &ConditionLog) {
+    if server_of_bad_read(log).is_none() {
+        return;
+    }
+    let takeovers = steps.iter().filter(|step| is_takeover(step, log));
+    let replaced: BTreeSet<Address> = takeovers.flat_map(Step::peers).collect();
+    let is_aborted = |transaction| {
+        let abort = ConditionKind::TransactionOutcome { transaction, commit: false };
+        log.conditions.iter().any(|condition| condition.fact.kind == abort)
+    };
+    steps.retain(|step| match step.main().fact.kind {
+        ConditionKind::Dropped(DropReason::Down) => !step.peers().is_subset(&replaced),
+        ConditionKind::TransactionOutcome { transaction, commit: true } => is_aborted(transaction),
+        _ => true,
+    });
 }
 
 /// Keeps only the first message that each request loses. The later ones are a consequence.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::conditions::Narrator;
+use super::conditions::{Narrator, is_reaction};
 use super::exhibit::Exhibit;
 use super::join_with_and;
 use super::sharing::Sharing;
@@ -33,7 +33,7 @@ use crate::oracles::progress::metastable;
 use crate::oracles::{Finding, Severity, Signal, Subject, finding_facts};
 use crate::sim::Record;
 use crate::sim::collections::Sort;
-use crate::sim::{EventId, FaultId, Instant, Span};
+use crate::sim::{CorruptionSite, EventId, FaultId, Instant, Span};
 
 const SENTENCES_MAX: usize = 6;
 /// Errors that are not key steps are added until there are this many.
@@ -53,6 +53,8 @@ pub(crate) struct Line {
     pub at: Instant,
     pub exhibit: Exhibit,
     pub is_deciding: bool,
+    /// Whether the line is among the errors, but tells of the protocol working as designed.
+    pub is_reaction: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -91,7 +93,7 @@ pub(crate) struct BriefWriter<'a> {
 
 impl Line {
     fn new(stage: Stage, text: String, at: Instant, exhibit: Exhibit) -> Line {
-        Line { stage, text, at, exhibit, is_deciding: false }
+        Line { stage, text, at, exhibit, is_deciding: false, is_reaction: false }
     }
 }
 
@@ -155,6 +157,13 @@ impl<'a> BriefWriter<'a> {
         // These only repeat the fault or the failure, unless a rule says why they matter.
         match main.fact.kind {
             K::FailedWriteRead => return,
+            // The bare name of a protocol's event, such as a state transfer, explains nothing.
+            K::OtherEvent(numbers)
+                if self.session.scenario().services().is_none()
+                    && fault_descriptions::remark("", main.fact.label, numbers).is_none() =>
+            {
+                return;
+            }
             K::Attempts(_) | K::BadRead { .. } if rule.is_none() => {
                 importance = Importance::Supporting;
             }
@@ -179,8 +188,9 @@ impl<'a> BriefWriter<'a> {
             .unwrap_or_else(|| Exhibit::of(step, &self.harmed, self.throughput));
         // Without this rule, a reader would expect a retry to save the request.
         let explains_no_retry = matches!(main.fact.kind, K::Attempts(_)) && rule.is_some();
+        let line = Line::new(Stage::Error, text, error.at, exhibit);
         self.errors.push(Candidate {
-            line: Line::new(Stage::Error, text, error.at, exhibit),
+            line: Line { is_reaction: is_reaction(error), ..line },
             importance,
             fact: main.fact.clone(),
             rank: if is_bare { usize::MAX } else { rank },
@@ -281,6 +291,28 @@ impl<'a> BriefWriter<'a> {
         for error in &mut self.errors {
             if is_pool(error) && error.is_on_path && !is_callee_broken {
                 error.importance = Importance::Deciding;
+            }
+        }
+    }
+
+    /// A flip in memory or on disk only repeats its fault. It gives way to a step that shows the
+    /// damage, and is never the deciding one.
+    fn defer_flips(&mut self) {
+        use CorruptionSite::{Disk, Memory};
+        let is_flip =
+            |error: &Candidate| matches!(error.fact.kind, ConditionKind::BitFlip(Memory | Disk));
+        while let Some(place) =
+            self.errors.iter().position(|error| is_flip(error) && error.is_on_path)
+        {
+            self.errors[place].is_on_path = false;
+            let faults = self.errors[place].faults.clone();
+            let damage = self.errors.iter_mut().find(|error| {
+                matches!(error.fact.kind, ConditionKind::BadRead { .. })
+                    && !error.faults.is_disjoint(&faults)
+            });
+            if let Some(damage) = damage {
+                damage.is_essential = true;
+                self.errors.remove(place);
             }
         }
     }
@@ -487,6 +519,7 @@ impl<'a> BriefWriter<'a> {
         let is_attempts = |kind: &ConditionKind| matches!(kind, ConditionKind::Attempts(_));
         self.errors.retain(|it| !is_of_aborts || it.is_essential || !is_attempts(&it.fact.kind));
         self.prefer_named_pool();
+        self.defer_flips();
         self.defer_to_capacity(aftermath.is_some());
 
         self.add_sharing(&ids, size.map(|it| it.0));

@@ -12,7 +12,7 @@ mod sharing;
 
 use std::collections::BTreeSet;
 
-use conditions::{error_name, is_term};
+use conditions::{error_name, is_reaction, is_term};
 
 use super::chain::{Chain, Containment};
 use super::explain_pending_request;
@@ -41,6 +41,8 @@ pub(crate) struct Step {
     pub(crate) text: String,
     /// Whether the name says something that the text does not.
     pub(crate) is_term: bool,
+    #[cfg_attr(not(feature = "terminal"), expect(dead_code, reason = "only a report needs it"))]
+    pub(crate) is_reaction: bool,
 }
 
 impl Step {
@@ -73,6 +75,7 @@ impl Chain {
             name: error_name(it),
             text: it.text.clone(),
             is_term: is_term(it),
+            is_reaction: is_reaction(it),
         };
         errors.map(step).collect()
     }

@@ -112,6 +112,7 @@ impl Claim<'_> {
             K::VoteAfterDiskLoss { epoch } => it.votes_after_disk_loss(epoch),
             K::ClockJump(step) => it.clock_jumps(step),
             K::ClockDrift(drift) => it.clock_drifts(drift),
+            K::LeaseOverrun => it.overruns_lease(),
             K::BadRead { read, key, value, write } => it.answers_read(read, key, value, write),
             K::UnfinishedWrite { write, read } => it.reads_unfinished(write, read),
             K::TimestampsReversed { newer, older } => it.timestamps_are_reversed(newer, older),

@@ -6,7 +6,7 @@ use super::conditions::Claim;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::CALL;
 use crate::sim::{CallId, DiskFault, EventKind, FaultPrimitive, Op, Outcome, ProtocolEvent};
-use crate::sim::{ProcessState, Record};
+use crate::sim::{DecisionKind, ProcessState, Record};
 
 impl Claim<'_> {
     pub fn is_late_write(&self, epoch: u64, is_after_pause: bool) -> bool {
@@ -57,6 +57,23 @@ impl Claim<'_> {
                     if node.members().contains(&self.node) && *drift_ppm == drift)
             })
         })
+    }
+
+    pub fn overruns_lease(&self) -> bool {
+        let past = self.trace.until(self.record.id);
+        let has_clock_fault = past.iter().any(|record| {
+            let EventKind::Pulled { lever, .. } = &record.what else { return false };
+            matches!(&**lever, FaultPrimitive::Clock { node, .. } if node.members().contains(&self.node))
+        });
+        let last_primary = past.iter().rev().find(|record| {
+            matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone())
+        });
+        let reads_under_lease = self.record.decision().is_some_and(|(who, decision)| {
+            who == self.node && decision.kind == DecisionKind::ReadsLocally { has_lease: true }
+        });
+        has_clock_fault
+            && reads_under_lease
+            && last_primary.is_some_and(|record| record.who != Some(self.node))
     }
 
     pub fn answers_read(

@@ -589,9 +589,7 @@ impl Said<'_> {
         let mut successes = self.trace.client_requests().filter(succeeds);
         let progresses = successes.any(|it| self.text.starts_with(kind(it)))
             || commits && self.text.contains("commit");
-        !progresses
-            && self.nodes.iter().all(|node| stopped.contains(node))
-            && (stopped.is_empty() || !self.text.contains("all nodes are running"))
+        !progresses && self.nodes.iter().all(|node| stopped.contains(node))
     }
 
     fn has_not_recovered(&self) -> bool {

@@ -4,7 +4,7 @@ use super::message_claims::is_attempt_of;
 use super::{RawRequest, Trace, Verdicts};
 use crate::causes::CauseAnalysis;
 use crate::causes::conditions::condition_kind::ConditionKind;
-use crate::sim::{EventKind, Instant, ProtocolEvent, Record, Span};
+use crate::sim::{Address, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};
 
 /// Returns whether a request was open at some time in a period, or began within a second after it.
 fn is_exposed(trace: &Trace, request: &RawRequest, (from, to): (Instant, Instant)) -> bool {
@@ -22,6 +22,11 @@ fn count_timed_out(trace: &Trace, harmed: &[RawRequest]) -> usize {
         })
     };
     harmed.iter().filter(has_timeout).count()
+}
+
+fn count_crashes(trace: &Trace, node: Address) -> usize {
+    let own = trace.records.iter().filter(|record| record.who == Some(node));
+    own.filter(|record| record.what == EventKind::Life(ProcessState::Down)).count()
 }
 
 impl Verdicts {
@@ -56,6 +61,10 @@ impl Verdicts {
                 // The analysis looks at a sample, so it can be a little off.
                 let is_most = harmed.iter().filter(waited).count() * 100 >= harmed.len() * 45;
                 self.judge("requests waited on a step on the path", is_most, || line.text.clone());
+            }
+            if line.text.ends_with("a crash loop") {
+                let loops = step.nodes().into_iter().all(|node| count_crashes(trace, node) > 1);
+                self.judge("a node in a crash loop crashes again", loops, || line.text.clone());
             }
             lines.push(line.text);
         });

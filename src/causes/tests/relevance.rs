@@ -1,8 +1,8 @@
 //! Tests that an explanation leaves out what did not matter to its failure, and keeps what did.
 
-use super::Trace;
 use super::paths::{Case, told};
 use super::sentence::number_after;
+use super::{Trace, Verdicts};
 use crate::causes::conditions::Focus;
 use crate::causes::conditions::condition_kind::ConditionKind as K;
 use crate::causes::{CauseAnalysis, Stage};
@@ -237,4 +237,115 @@ fn a_forgery_that_signatures_prevent_activates_its_fault() {
     let to_commander =
         Case(cluster, &[r#"at: "0s", fault: Lie(nodes: Node("n2"), kind: Value, to: Node("n1"))"#]);
     assert_eq!(to_commander.run(1, None).activation_of(FaultId(1)), None);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_wrong_read_after_a_failover_is_traced_to_the_node_that_took_over() {
+    let primary_backup = Case(
+        r#"protocol: PrimaryBackup(), nodes: 4, workload: Register(reads_percent: 98), until: "8s""#,
+        &[
+            r#"at: "4s", fault: FlipBit(node: Nodes(["n3", "n4"]), place: Memory)"#,
+            r#"at: "4100ms", fault: CrashStop(node: Node("n2"))"#,
+        ],
+    );
+    let raft = Case(
+        r#"protocol: Raft(first_leader: "n1"), nodes: 3, until: "4s""#,
+        &[
+            r#"at: "1s", fault: GrayContent(node: Nodes(["n2", "n3"]), keys: 1.0, content: Wrong)"#,
+            r#"at: "2s", fault: CrashStop(node: Node("n1"))"#,
+        ],
+    );
+    for (case, seed) in [(primary_backup, 1), (raft, 1), (raft, 2)] {
+        let (session, analysis) = case.explain(seed);
+        let brief = analysis.brief(&session);
+        let successor = session.newest_records().find(|record| {
+            matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.leads())
+        });
+        let steps = told(&analysis, &brief);
+        let election = steps.iter().find(|step| matches!(step.1.kind, K::Elected { .. }));
+        let (line, fact, _) = election.unwrap_or_else(|| panic!("{:#?}", brief.lines));
+        assert_eq!(fact.node, successor.and_then(|record| record.who));
+        assert!(line.is_reaction);
+        for (_, fact, _) in &steps {
+            assert!(!matches!(fact.kind, K::BitFlip(_) | K::Dropped(_)), "{:#?}", brief.lines);
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_commit_is_not_an_error_on_the_way_to_a_stale_read() {
+    let case = Case(
+        r#"protocol: TwoPhaseCommit(), nodes: 3, until: "3s""#,
+        &[r#"at: "1s", fault: GrayContent(node: All, keys: 1.0)"#],
+    );
+    let errors = case.explain(1).1.chain().errors;
+    assert!(errors.iter().all(|error| error.property != "transaction outcome"), "{errors:#?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_clock_that_prolongs_a_lease_has_a_step() {
+    const CLUSTER: &str = r#"protocol: PrimaryBackup(lease_reads: true), nodes: 4, until: "6s",
+        workload: Register(clients: 8, rate_per_second: 200, reads_percent: 95)"#;
+    const CUT: &str = r#"at: "2s", fault: Partition(kind: Complete, isolate: Node("n2"))"#;
+    let jump = Case(CLUSTER, &[CUT, r#"at: "2050ms", fault: ClockStep(node: "n2", by: "-3s")"#]);
+    let drift =
+        Case(CLUSTER, &[CUT, r#"at: "2050ms", fault: ClockDrift(node: "n2", ppm: -900000)"#]);
+    for case in [jump, drift] {
+        let (session, analysis) = case.explain(1);
+        let brief = analysis.brief(&session);
+        let steps = told(&analysis, &brief);
+        assert!(steps.iter().any(|step| step.1.kind == K::LeaseOverrun), "{:#?}", brief.lines);
+        let mut verdicts = Verdicts::default();
+        verdicts.check_lines(&Trace::of(&session), &analysis);
+        verdicts.assert_clean();
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_full_disk_is_a_crash_loop_only_if_the_node_crashes_again() {
+    const CLUSTER: &str = r#"protocol: Raft(), nodes: 3, until: "7s""#;
+    let lasting = Case(CLUSTER, &[r#"at: "1s", until: "6s", fault: FullDisk(node: All)"#]);
+    let brief = Case(CLUSTER, &[r#"at: "1s", until: "1100ms", fault: FullDisk(node: Leader)"#]);
+    for (case, is_loop) in [(lasting, true), (brief, false)] {
+        let (session, analysis) = case.explain(1);
+        let lines = analysis.brief(&session).lines;
+        for words in ["crash loop", "lost repeatedly"] {
+            assert_eq!(lines.iter().any(|line| line.text.contains(words)), is_loop, "{lines:#?}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_quorum_that_is_larger_than_the_cluster_is_no_partition() {
+    let case = Case(
+        r#"protocol: PrimaryBackup(copy_first: false, semi_sync: true), nodes: 2, until: "3s""#,
+        &[],
+    );
+    let (session, analysis) = case.explain(1);
+    let lines = analysis.brief(&session).lines;
+    assert!(lines.iter().any(|line| line.text.contains("has only 1")), "{lines:#?}");
+    assert!(lines.iter().all(|line| !line.text.contains("partition")), "{lines:#?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn one_impaired_link_does_not_stall_gossip_on_a_busy_key() {
+    let cluster = r#"protocol: Gossip(), nodes: 3, bounds: (progress_within: "2s"), until: "10s",
+        workload: Register(keys: 1, clients: 9, rate_per_second: 2000, reads_percent: 0,
+            routing: RoundRobin)"#;
+    let slow = Case(cluster, &[r#"at: "1s", fault: SlowLink(from: "n1", to: "n2", by: "1ms")"#]);
+    let cut_off = Case(
+        cluster,
+        &[
+            r#"at: "1s", fault: ChannelOmission(from: "n1", to: "n2", rate: 1.0)"#,
+            r#"at: "1s", fault: ChannelOmission(from: "n1", to: "n3", rate: 1.0)"#,
+        ],
+    );
+    assert_eq!(Assessment::of(&slow.run(1, None)).grade(), Grade::Ok);
+    assert_eq!(Assessment::of(&cut_off.run(1, None)).grade(), Grade::Stalled);
 }

@@ -15,6 +15,7 @@ use crate::lab::scenario::build_simulation::{self, journal, world};
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{Change, Scenario, Session, Trial};
 use crate::mechanisms::{self, SafetyRole, rules};
+use crate::oracles::client_harm::Harm;
 use crate::sim::{TraceLevel, TraceSink};
 
 /// The number of other seeds with which a run that lacks a defence is tried.
@@ -44,6 +45,8 @@ pub(super) enum Defence {
     },
     /// It is on, but has left no record, and the run does not need it.
     Idle(Switch),
+    /// It is on, but has left no record, and the run is unsafe whether it is on or off.
+    Unavailing(Switch),
     Off(Switch, Saviour),
     /// It is off, and the run is worse for it. The acts are those of a rerun with it.
     Lacking(Switch, Option<Acts>, Worse),
@@ -108,6 +111,9 @@ impl Search<'_> {
         let without = rerun.as_ref().and_then(|run| run.worse_than(&self.run, switch, is_set));
         if acts.is_none() && without.is_none() {
             let harm = rerun?.harm;
+            if harm.is_unsafe() && self.run.harm.is_unsafe() {
+                return is_set.then_some(Defence::Unavailing(switch));
+            }
             let is_idle = !harm.is_unsafe() && harm.worse_than(&self.run.harm).next().is_none();
             return (is_idle && is_set).then_some(Defence::Idle(switch));
         }
@@ -123,6 +129,7 @@ impl Search<'_> {
             // Nothing saved a run that has the kind of harm which the mechanism is there to reduce.
             let has_suffered = self.run.harm.is_unsafe()
                 || self.run.hidden_error(switch).is_some()
+                || self.run.harm.worse_than(&with.harm).any(|harm| harm != Harm::Slow)
                 || !protects_safety(switch) && !self.run.harm.kinds().is_empty();
             return (!has_suffered).then(|| Defence::Off(switch, self.saviour(switch, &with)));
         };

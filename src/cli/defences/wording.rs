@@ -72,7 +72,7 @@ fn rule(switch: Switch) -> Option<&'static str> {
         "death_certificates" => "a node remembers that a key was deleted",
         "update_signatures" => "a node cannot forge an update",
         "incarnation_signatures" => "a member cannot forge the incarnation number of another",
-        "sync_first" => "a node sends nothing until its writes are on disk",
+        "sync_first" => "a node waits for its disk before it grants a vote or acknowledges a write",
         "copy_first" => "no write is acknowledged until a majority has it",
         "semi_sync" => "no write is acknowledged until a backup has it",
         "read_index" => "no read is answered until a majority has confirmed the leader",
@@ -197,6 +197,13 @@ impl fmt::Display for Defence {
                     "{}: {}. This run is not clearly worse without it.",
                     setting_title(switch),
                     rule(switch).unwrap_or("no fault made it act")
+                )
+            }
+            Defence::Unavailing(switch) => {
+                let did = if deed(switch).is_some() { " never acted, and" } else { "" };
+                format!(
+                    "{}{did} does not prevent this. The run is unsafe with it and without it.",
+                    setting_title(switch)
                 )
             }
             Defence::Lacking(switch, acts, worse) => {

@@ -1,13 +1,15 @@
 //! The lines at the end of the report: faults without effect and internal errors.
 
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 
 use super::Note;
 use super::count_impact::count_unsuccessful;
 use super::describe_faults::Injected;
 use super::group_violations::ViolationGroup;
 use super::incident_section::{ReportContext, limiting_mechanisms};
-use crate::causes::{Chain, spared};
+use crate::causes::counterfactual::pin_fault_targets;
+use crate::causes::{Chain, pinned, spared};
 use crate::cli::output::text_layout::{count, join_with_and};
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::fault_descriptions::asked_for;
@@ -15,7 +17,7 @@ use crate::oracles::errors::{false_alarm, gray_failure, two_leaders};
 use crate::oracles::state::observed_health::Cell;
 use crate::oracles::{Finding, Signal};
 use crate::oracles::{Severity, display_names};
-use crate::sim::{Address, CallId, FaultId, Input, Span};
+use crate::sim::{Address, CallId, FaultId, Input, Span, TraceLevel};
 use crate::{mechanisms, oracles};
 
 /// Maximum number of invariants or nodes listed by name. Above this, only their count is shown.
@@ -96,13 +98,41 @@ impl ReportContext<'_> {
         if let Some(by) = limiting_mechanisms(&own) {
             text = format!("{text}; contained by {by}");
         }
+        if !self.run.violations.is_empty() {
+            let errors = self.errors_absent_without(fault.id());
+            if errors.is_empty() {
+                return Note::new("not a cause", text);
+            }
+            let errors = join_with_and(&errors, "or");
+            return Note::new(
+                "error only",
+                format!("{text}; a rerun without it reports no {errors}"),
+            );
+        }
         let label = match self.harmed_count() {
-            _ if !self.run.violations.is_empty() => "not a cause",
             0 if self.lacks_requests() || !self.unobserved().is_empty() => "active",
             0 => "masked",
             _ => "active",
         };
         Note::new(label, text)
+    }
+
+    /// Names the internal errors of the run that a rerun without `fault` does not have.
+    fn errors_absent_without(&self, fault: FaultId) -> Vec<String> {
+        let errors =
+            self.run.verdicts.iter().filter(|verdict| verdict.grade == Severity::Deviation);
+        let mut absent: BTreeSet<&str> =
+            errors.filter(|verdict| verdict.count > 0).map(|verdict| verdict.property).collect();
+        let inputs = pin_fault_targets::without(&pinned(self.session), |other| other == fault);
+        let mut rerun = self.session.trial(inputs, TraceLevel::Milestones);
+        rerun.run(self.run.end, |_, signals| {
+            for finding in signals.iter().filter_map(Signal::raised) {
+                absent.remove(finding.property);
+            }
+            if absent.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        });
+        let names = absent.into_iter().map(|error| display_names::for_property(error).violation);
+        names.map(|name| format!("\"{name}\"")).collect()
     }
 
     /// Returns a note that lists the mechanism switches toggled during the run, if any.

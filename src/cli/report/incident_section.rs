@@ -139,7 +139,11 @@ impl ReportContext<'_> {
             }
             errors.extend(steps);
         }
-        errors.iter().map(|step| TimelineEntry::new(Stage::Error, step.at, step.line())).collect()
+        let entry = |step: &causes::Step| TimelineEntry {
+            is_reaction: step.is_reaction,
+            ..TimelineEntry::new(Stage::Error, step.at, step.line())
+        };
+        errors.iter().map(entry).collect()
     }
 
     /// Builds the timeline entry for the violations of one property: their failure class, their

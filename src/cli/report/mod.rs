@@ -102,6 +102,7 @@ struct IncidentSection {
 #[derive(Debug)]
 struct TimelineEntry {
     stage: Stage,
+    is_reaction: bool,
     at: Instant,
     text: String,
     example: Option<String>,
@@ -274,7 +275,14 @@ impl Expectations {
 
 impl TimelineEntry {
     fn new(stage: Stage, at: Instant, text: impl Into<String>) -> TimelineEntry {
-        TimelineEntry { stage, at, text: text.into(), example: None, history: Vec::new() }
+        TimelineEntry {
+            stage,
+            is_reaction: false,
+            at,
+            text: text.into(),
+            example: None,
+            history: Vec::new(),
+        }
     }
 }
 

@@ -81,8 +81,11 @@ impl Report {
 
     fn write_incident(&self, f: &mut Formatter<'_>, block: &IncidentSection) -> fmt::Result {
         let width = block.steps.iter().map(|step| time(step).len()).max().unwrap_or(0);
+        let labels = block.steps.iter().map(|step| label(step).len());
+        let label_width = labels.fold("failure".len(), usize::max);
         for step in &block.steps {
-            self.write_timeline_entry(f, step, width)?;
+            let prefix = format!("  {:label_width$}  {:>width$}  ", label(step), time(step));
+            self.write_timeline_entry(f, step, &prefix)?;
         }
         writeln!(f)?;
         let labels = block
@@ -101,15 +104,9 @@ impl Report {
         &self,
         f: &mut Formatter<'_>,
         step: &TimelineEntry,
-        time_width: usize,
+        prefix: &str,
     ) -> fmt::Result {
-        let stage = match step.stage {
-            Stage::Fault => "fault",
-            Stage::Error => "error",
-            Stage::Failure => "failure",
-        };
-        let prefix = format!("  {stage:7}  {:>time_width$}  ", time(step));
-        self.write_wrapped(f, &prefix, &step.text)?;
+        self.write_wrapped(f, prefix, &step.text)?;
         let indent = " ".repeat(prefix.len());
         if let Some(example) = &step.example {
             self.write_wrapped(f, &indent, example)?;
@@ -147,6 +144,15 @@ impl Report {
             .chain(unmet.map(|text| wrap_hanging("  not met  ", &self.tell(text))))
             .chain(self.expect.unjudged.iter().map(|text| wrap_hanging("  NOT JUDGED  ", text)))
             .collect()
+    }
+}
+
+const fn label(step: &TimelineEntry) -> &'static str {
+    match step.stage {
+        Stage::Fault => "fault",
+        Stage::Error if step.is_reaction => "reaction",
+        Stage::Error => "error",
+        Stage::Failure => "failure",
     }
 }
 

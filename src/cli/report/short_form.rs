@@ -81,13 +81,15 @@ impl Report {
             wrap_hanging(&format!("  {label:LABEL$}{mark} "), &self.tell(text))
         };
         let mut text = format!("\n{}\n", self.tell(question));
-        for (index, line) in lines.iter().enumerate() {
+        let mut previous = None;
+        for line in lines {
             let label = match line.stage {
-                _ if index > 0 && lines[index - 1].stage == line.stage => "",
                 Stage::Fault => "FAULT",
+                Stage::Error if line.is_reaction => "REACTION",
                 Stage::Error => "ERROR",
                 Stage::Failure => "FAILURE",
             };
+            let label = if previous.replace(label) == Some(label) { "" } else { label };
             text.push_str(&row(label, if line.is_deciding { '►' } else { ' ' }, &line.text));
         }
         text.push_str(&row(notes[0].label, ' ', &notes[0].text));

@@ -303,11 +303,11 @@ impl ReportContext<'_> {
             active.iter().all(|it| scenario.missing_effect(&it.fault.spec).is_some());
         let verb = if is_unmodelled {
             "No effect in this model"
-        } else if !self.unobserved().is_empty() {
-            "Active"
-        } else if self.lacks_requests() {
-            "Not tested"
-        } else if harmed > 0 || self.is_degraded_graph() {
+        } else if harmed > 0
+            || self.lacks_requests()
+            || self.is_degraded_graph()
+            || !self.unobserved().is_empty()
+        {
             "Active"
         } else {
             "Masked"

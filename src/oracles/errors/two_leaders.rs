@@ -64,7 +64,7 @@ impl Oracle for TwoLeaders {
                     (old, new) => {
                         format!(
                             "both {other} ({term} {old}) and {who} ({term} {new}) act as leader, \
-                             because {} has not learned of {term} {}",
+                             and {} has not learned of {term} {}",
                             if old < new { other } else { who },
                             old.max(new)
                         )
@@ -101,7 +101,7 @@ mod tests {
         assert_eq!(
             signals("two leaders", 3, script),
             [
-                "0.100s + n1 and n3: both n1 (term 3) and n3 (term 4) act as leader, because n1 \
+                "0.100s + n1 and n3: both n1 (term 3) and n3 (term 4) act as leader, and n1 \
                  has not learned of term 4",
                 "0.200s - n1 and n3",
             ]
@@ -115,10 +115,10 @@ mod tests {
         assert_eq!(
             signals("two leaders", 3, script),
             [
-                "0.020s + n1 and n2: both n1 (term 1) and n2 (term 2) act as leader, because n1 \
+                "0.020s + n1 and n2: both n1 (term 1) and n2 (term 2) act as leader, and n1 \
                  has not learned of term 2",
                 "0.030s - n1 and n2",
-                "0.040s + n2 and n3: both n2 (term 2) and n3 (term 3) act as leader, because n2 \
+                "0.040s + n2 and n3: both n2 (term 2) and n3 (term 3) act as leader, and n2 \
                  has not learned of term 3",
                 "0.050s - n2 and n3",
             ]

@@ -220,11 +220,11 @@ fn just_failed(truth: &GroundTruth) -> Option<&Operation> {
 }
 
 /// Returns a clause that describes the cluster's state during a stall, such as "with 2 of 3 nodes
-/// not running (n2, n3)".
-fn describe_cluster_state(now: Instant, truth: &GroundTruth) -> String {
+/// not running (n2, n3)". That all nodes run is not worth a clause: they may be in a crash loop.
+fn describe_cluster_state(now: Instant, truth: &GroundTruth) -> Option<String> {
     if let Some(since) = truth.stable_since() {
         let span = crate::oracles::finding::format_rounded(now.since(since));
-        return format!("although there has been no fault for {span}");
+        return Some(format!("although there has been no fault for {span}"));
     }
     let not_up: Vec<Address> = truth
         .members()
@@ -232,12 +232,12 @@ fn describe_cluster_state(now: Instant, truth: &GroundTruth) -> String {
         .map(|(who, _)| who)
         .collect();
     if not_up.is_empty() {
-        return "although all nodes are running".to_owned();
+        return None;
     }
     let names: Vec<String> = not_up.iter().take(LISTED_NODES_MAX).map(Address::to_string).collect();
     let more = if not_up.len() > LISTED_NODES_MAX { ", …" } else { "" };
     let nodes = crate::oracles::finding::format_count(truth.nodes(), "node");
-    format!("with {} of {nodes} not running ({}{more})", not_up.len(), names.join(", "))
+    Some(format!("with {} of {nodes} not running ({}{more})", not_up.len(), names.join(", ")))
 }
 
 /// Maximum number of nodes listed in a finding.
@@ -263,7 +263,10 @@ impl Oracle for ConsensusProgress {
         } else if let Some((since, event)) = self.stalled_since(now) {
             self.is_stalled = true;
             self.missed_recovery |= is_late;
-            let text = format!("{}, {}", self.describe(since), describe_cluster_state(now, truth));
+            let text = match describe_cluster_state(now, truth) {
+                Some(state) => format!("{}, {state}", self.describe(since)),
+                None => self.describe(since),
+            };
             out.push(KIND.raised(record, Subject::World, &[event], text));
         }
     }
@@ -433,8 +436,7 @@ mod tests {
                 &format!("{script}; 4200 c3 calls 2 write 2 10; 4300 c3 returns 2 ok")
             ),
             [
-                "2.500s + the cluster: writes are rejected, and none has succeeded since 0.500s, \
-                 although all nodes are running",
+                "2.500s + the cluster: writes are rejected, and none has succeeded since 0.500s",
                 "4.300s - the cluster",
             ]
         );

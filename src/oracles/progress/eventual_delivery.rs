@@ -126,7 +126,9 @@ struct EventualDelivery {
     one_way_detector: OneWayDetector,
     /// The active faults that can block updates between running nodes.
     blocking_faults: BTreeSet<FaultId>,
-    /// The last time that such a fault ended.
+    /// For each impaired link between two single nodes, the active fault that impairs it.
+    link_faults: Vec<FaultId>,
+    /// The last time that a fault ended while updates could be blocked.
     unblocked_at: Option<Instant>,
     /// Whether the settings may have kept the nodes from gossiping.
     was_gossip_off: bool,
@@ -151,6 +153,7 @@ impl EventualDelivery {
             partition_detector: PartitionDetector::new(bounds.progress_within),
             one_way_detector: OneWayDetector::default(),
             blocking_faults: BTreeSet::new(),
+            link_faults: Vec::new(),
             unblocked_at: None,
             was_gossip_off: false,
             divergent_key: None,
@@ -229,7 +232,14 @@ impl EventualDelivery {
     fn may_be_blocked(&self, now: Instant) -> bool {
         self.was_gossip_off
             || !self.blocking_faults.is_empty()
+            || self.can_links_isolate()
             || self.unblocked_at.is_some_and(|at| now.since(at) < self.within)
+    }
+
+    /// Returns whether enough single links are impaired to cut a node off. Otherwise updates go round
+    /// them, because every node gossips with every other.
+    fn can_links_isolate(&self) -> bool {
+        !self.link_faults.is_empty() && self.link_faults.len() + 1 >= self.running_count as usize
     }
 
     fn update_blocking(&mut self, record: &Record, truth: &GroundTruth) {
@@ -245,13 +255,20 @@ impl EventualDelivery {
                         | FaultPrimitive::Content { .. }
                         | FaultPrimitive::Early { .. }
                 );
-                if !leaves_updates_alone {
+                let is_single_link = matches!(&**primitive, FaultPrimitive::Link { from, to, .. }
+                    if from.members().len() == 1 && to.members().len() == 1);
+                if is_single_link {
+                    self.link_faults.push(*fault);
+                } else if !leaves_updates_alone {
                     self.blocking_faults.insert(*fault);
                 }
             }
-            EventKind::Healed(fault) if self.blocking_faults.contains(fault) => {
-                self.blocking_faults.remove(fault);
-                self.unblocked_at = Some(record.at);
+            EventKind::Healed(fault) => {
+                let was_isolating = self.link_faults.contains(fault) && self.can_links_isolate();
+                self.link_faults.retain(|other| other != fault);
+                if self.blocking_faults.remove(fault) || was_isolating {
+                    self.unblocked_at = Some(record.at);
+                }
             }
             EventKind::Switched { switch: "rumours" | "anti_entropy", on: false } => {
                 self.was_gossip_off = true;

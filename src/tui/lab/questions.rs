@@ -234,6 +234,7 @@ impl Lab {
             for (line, diagram) in explained.brief.lines.iter().zip(&explained.diagrams) {
                 let link = match line.stage {
                     Stage::Fault => Link::Fault,
+                    Stage::Error if line.is_reaction => Link::Reaction,
                     Stage::Error => Link::Error,
                     Stage::Failure => Link::Failure,
                 };

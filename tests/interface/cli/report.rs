@@ -383,7 +383,7 @@ fn a_period_with_two_leaders_is_explained() {
             fault: Partition(kind: Complete, isolate: Leader))], until: "6s")"#;
     let report = run("two-leaders.ron", scenario, &[]);
     assert_eq!(labelled(&report, "two leaders").len(), 1, "{report}");
-    assert!(unwrapped(&report).contains("because n1 has not learned of term 2"), "{report}");
+    assert!(unwrapped(&report).contains("and n1 has not learned of term 2"), "{report}");
 }
 
 #[test]
@@ -528,4 +528,34 @@ fn a_mechanism_that_limited_the_harm_is_not_called_idle() {
         }
     }
     assert!(credited > 0);
+}
+
+#[test]
+fn a_fault_that_a_failure_detector_has_met_is_not_called_untested() {
+    let scenario = r#"Scenario(title: "t", protocol: PhiAccrual(), nodes: 3, workload: Silent,
+        faults: [(id: "cut", at: "2s", fault: SendOmission(node: "n2", rate: 1.0))], until: "8s")"#;
+    let report = unwrapped(&short("untested.ron", scenario));
+    assert!(report.contains("Active: omission") && report.contains("false suspicion"), "{report}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_fault_that_causes_only_an_error_is_not_cleared() {
+    let scenario = r#"Scenario(title: "t", protocol: PrimaryBackup(), nodes: 4, until: "5s", faults: [
+        (id: "cut", at: "2s", fault: Partition(kind: Complete, isolate: "n2")),
+        (id: "ntp", at: "2050ms", fault: ClockStep(node: "n2", by: "-1500ms"))])"#;
+    let report = unwrapped(&run("error-only.ron", scenario, &[]));
+    assert!(report.contains(r#"without it reports no "two leaders""#), "{report}");
+    assert!(!report.contains("not a cause"), "{report}");
+    let report = run("error-only.ron", scenario, &["--set", "ntp.by=-1us"]);
+    assert!(!report.contains("two leaders") && !report.contains("error only"), "{report}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_named_mechanism_gets_a_line_although_the_run_is_unsafe() {
+    let scenario = r#"Scenario(title: "t", protocol: PrimaryBackup(), nodes: 4, until: "3s",
+        faults: [(id: "core", at: "1s", fault: WrongCore(node: Leader, rate: 0.5))])"#;
+    let report = unwrapped(&run("unavailing.ron", scenario, &["--set", "checksum=true"]));
+    assert!(report.starts_with("UNSAFE") && report.contains("checksum never acted"), "{report}");
 }

@@ -5,7 +5,9 @@ use crate::causes::conditions::Observation;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::sim::collections::SmallMap;
-use crate::sim::{EventKind, FaultId, FaultPrimitive, Instant, ProcessState};
+use crate::sim::{
+    Address, DecisionKind, EventKind, FaultId, FaultPrimitive, Instant, ProcessState,
+};
 
 #[derive(Debug, Default)]
 pub(super) struct FaultEffects {
@@ -13,6 +15,8 @@ pub(super) struct FaultEffects {
     /// leak. Set to `None` at the fault's first crash, so that only that crash is logged.
     onsets: SmallMap<FaultId, Option<Instant>>,
     drifts: OpenStates,
+    /// The fault that has set back or slowed down each node's clock.
+    lagging_clocks: SmallMap<Address, FaultId>,
 }
 
 impl FaultEffects {
@@ -26,6 +30,19 @@ impl FaultEffects {
         }
         log.set_open_states(&mut self.drifts, drifts, seen.record);
     }
+
+    /// Returns a condition if the record is a read under a lease that only a lagging clock keeps valid.
+    fn lease_overrun(&self, seen: &Observation<'_>) -> Option<Fact> {
+        let (node, decision) = seen.record.decision()?;
+        if decision.kind != (DecisionKind::ReadsLocally { has_lease: true }) {
+            return None;
+        }
+        let fault = *self.lagging_clocks.get(&node)?;
+        let (_, own_epoch) = seen.cluster.role(node)?;
+        let (.., latest_epoch) = seen.cluster.leader?;
+        let fact = Fact::at_node(node, ConditionKind::LeaseOverrun).caused_by(Some(fault));
+        (latest_epoch > own_epoch).then_some(fact)
+    }
 }
 
 impl Rule for FaultEffects {
@@ -35,7 +52,12 @@ impl Rule for FaultEffects {
             (EventKind::Pulled { fault, lever }, _) => {
                 self.onsets.entry(*fault).or_insert(Some(record.at));
                 // No record cites a jump whose effect is that something does not happen.
-                if let FaultPrimitive::Clock { node, step_us, .. } = &**lever {
+                if let FaultPrimitive::Clock { node, step_us, drift_ppm } = &**lever {
+                    if *step_us < 0 || *drift_ppm < 0 {
+                        for node in node.members() {
+                            self.lagging_clocks.insert(*node, *fault);
+                        }
+                    }
                     for node in node.members().iter().filter(|_| *step_us != 0) {
                         let fact = Fact::at_node(*node, ConditionKind::ClockJump(*step_us));
                         log.add_event(fact.caused_by(Some(*fault)), record);
@@ -51,6 +73,9 @@ impl Rule for FaultEffects {
                 }
             }
             _ => {}
+        }
+        if let Some(fact) = self.lease_overrun(seen) {
+            log.add_event(fact, record);
         }
         if cluster.has_changed {
             self.update_clocks(seen, log);

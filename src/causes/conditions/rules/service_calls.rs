@@ -125,6 +125,13 @@ impl Services {
         }
     }
 
+    /// Returns whether a call is limited by its dependency's timeout, and not by a deadline, a probe's
+    /// timeout or a queue's visibility timeout.
+    fn has_own_timeout(&self, call: Call) -> bool {
+        let dependency = self.layout.dependency(call.caller, call.callee);
+        dependency.is_some_and(|(service, index)| service.need(index).timeout == call.timeout)
+    }
+
     fn on_timeout(&mut self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
         let Call { caller, callee, timeout, .. } = call;
         let is_cut = !seen.cluster.are_linked(caller, callee);
@@ -139,11 +146,13 @@ impl Services {
         if let Some(inner) =
             self.calls.blocking_call(callee, timeout, seen.record.at).filter(|_| is_healthy)
         {
-            let kind = ConditionKind::StillWaiting {
-                caller_timeout: timeout,
-                callee_timeout: inner.timeout,
-            };
-            log.add_event(Fact::between(callee, inner.callee, kind), seen.record);
+            if self.has_own_timeout(call) && self.has_own_timeout(inner) {
+                let kind = ConditionKind::StillWaiting {
+                    caller_timeout: timeout,
+                    callee_timeout: inner.timeout,
+                };
+                log.add_event(Fact::between(callee, inner.callee, kind), seen.record);
+            }
         } else if caller != callee && !is_cut {
             self.note_queue(seen, callee, log);
         }

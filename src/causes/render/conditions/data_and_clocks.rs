@@ -13,6 +13,10 @@ fn storage_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Str
     let (SentenceContext { node, all_nodes, fact, .. }, values) = (it, &narrator.values);
     Some(match &fact.kind {
         ConditionKind::DiskLoss => format!("the crash makes {all_nodes} lose writes"),
+        ConditionKind::DiskFull if it.step.recurs_at_each_node() => format!(
+            "a write to a full disk crashes {all_nodes}, and again after {}: a crash loop",
+            it.verb("it restarts", "they restart")
+        ),
         ConditionKind::DiskFull => format!("a write to a full disk crashes {all_nodes}"),
         ConditionKind::ClockDrift(drift_ppm) => {
             let pace = if *drift_ppm < 0 { "slow" } else { "fast" };
@@ -28,6 +32,9 @@ fn storage_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Str
                 (inflect(it.node_count, "clock", "clocks"), it.verb("jumps", "jump"));
 
             format!("the {clocks} of {all_nodes} {jump} {way}")
+        }
+        ConditionKind::LeaseOverrun => {
+            format!("the lease has ended, but by its own clock {node} still holds it")
         }
         ConditionKind::BadRead { read, value, write, .. } => {
             let what = match (value, write) {

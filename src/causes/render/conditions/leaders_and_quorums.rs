@@ -7,6 +7,9 @@ use crate::lab::scenario::{QuorumRule, TimeoutReaction};
 use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, Role};
 
+/// A quorum that is lost this many times is not described as if the first loss had lasted.
+const REPEATS_MIN: usize = 3;
+
 pub(super) const SENTENCES: &[SentenceWriter] =
     &[quorum_sentence, membership_sentence, leader_sentence, detection_sentence, election_sentence];
 
@@ -57,11 +60,17 @@ fn quorum_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Stri
         QuorumRule::Consensus => "no node can reach a quorum".to_owned(),
     };
     Some(match &it.fact.kind {
+        ConditionKind::QuorumLost { total, needed, .. } if needed > total => {
+            format!("a quorum needs {needed} replicas, but the cluster has only {total}")
+        }
         ConditionKind::QuorumLost { total, needed, unavailable, .. } => {
             let (lost, why) =
                 (no_quorum(*needed, *total), describe_impairments(narrator, unavailable));
             match rule {
                 _ if unavailable.is_empty() => format!("the cluster is partitioned, and {lost}"),
+                QuorumRule::Consensus if it.step.periods() >= REPEATS_MIN => {
+                    format!("the quorum is lost repeatedly, at first because {why}")
+                }
                 QuorumRule::Consensus => format!("{lost}, because {why}"),
                 _ => format!("{why}, and {lost}"),
             }

@@ -98,6 +98,27 @@ pub(crate) fn is_link(error: &Finding, harm: Harm, can_miss_writes: bool) -> boo
     }
 }
 
+/// Returns whether a step is the protocol responding to an error as it is designed to.
+pub(crate) fn is_reaction(step: &Finding) -> bool {
+    const REACTIONS: [&str; 14] = [
+        "elected",
+        "leader timeout",
+        "election timeout",
+        "view timeout",
+        "round timeout",
+        "missing vote",
+        "lease freed",
+        "lease expired",
+        "gave up the lead",
+        "vote refused",
+        "request forwarded",
+        "termination",
+        "breaker open",
+        "autoscaling",
+    ];
+    REACTIONS.contains(&step.property)
+}
+
 /// Returns whether an error's name is a term to learn. Other names only repeat their sentences.
 pub(crate) fn is_term(error: &Finding) -> bool {
     const TERMS: [&str; 19] = [

@@ -207,17 +207,3 @@ pub(super) fn aborted_write(context: &Context<'_>, usual: Said) -> Said {
         _ => usual,
     }
 }
-
-/// Names the node whose message brought a deleted value back.
-pub(super) fn resurrection(context: &Context<'_>, usual: Said) -> Said {
-    let stored = context.session.record(context.evidence.finding.event);
-    let arrival = stored.and_then(|it| context.session.record(it.because.first()?.id()));
-    let Some(EventKind::Delivered { from, .. }) = arrival.map(|it| &it.what) else { return usual };
-    Said {
-        statement: format!(
-            "{from} still has the old value and sends it, so {}",
-            context.fill("the deleted key {who} reappears on {at}")
-        ),
-        ..usual
-    }
-}

@@ -144,8 +144,7 @@ pub(super) static TABLE: &[Wording] = &[
         "deleted key {who} reappeared",
         "Why did {who} come back?",
         "{who} was deleted, but reappears on {at}",
-    )
-    .with_special_statement(special::resurrection),
+    ),
     row(
         &stale_write::KIND,
         "{text}",

@@ -107,6 +107,7 @@ fn error(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
             name,
             text: lab.session().rename(&finding.text),
             is_term: is_checked,
+            is_reaction: false,
         });
     }
     // If the chain is about the assessed fault, the assessed error is the heading, as it is on the

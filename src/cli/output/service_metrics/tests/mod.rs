@@ -58,6 +58,21 @@ fn the_trace_confirms_the_figures_of_hostile_graphs() {
 
 #[test]
 #[ignore = "slow"]
+fn the_trace_confirms_the_steps_of_hostile_graphs() {
+    let mut verdicts = Verdicts::default();
+    for seed in share(0..200) {
+        let text = cases::hostile(seed);
+        let scenario = read_scenario("case.ron", &text).unwrap_or_else(|report| panic!("{report}"));
+        let mut session = Session::new(scenario.clone(), seed);
+        session.advance_to(Instant::ZERO + scenario.until, u64::MAX);
+        verdicts.run = format!("seed {seed}");
+        verdicts.check_log(&session, &Trace::of(&session));
+    }
+    verdicts.assert_clean();
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_trace_confirms_the_figures_of_retry_storms() {
     let verdicts = sweep(cases::retry_storm, share(0..64));
     assert!(verdicts.checked.contains_key(calls::MEAN_ATTEMPTS));
