@@ -146,8 +146,7 @@ pub(super) fn choose<'a>(
         let is_repeat = rank > 1 && step.importance == Importance::Supporting;
         let importance = if is_needed { Importance::Key } else { step.importance };
         let room = steps_max(importance) - 2 * usize::from(is_repeat);
-        let is_new = step.is_essential
-            || chosen.iter().all(|it| !says_the_same(&it.main().fact, &step.main().fact));
+        let is_new = step.is_essential || !chosen.iter().any(|other| makes_redundant(other, &step));
 
         if is_new && chosen.len() < room.max(least) {
             chosen.push(step);
@@ -243,6 +242,13 @@ fn leads_to(cause: &Fact, effect: &Fact) -> bool {
         | (_, K::Attempts(_) | K::FailedWriteRead) => true,
         _ => false,
     }
+}
+
+fn makes_redundant(chosen: &Step<'_>, step: &Step<'_>) -> bool {
+    // An election that has to be told does not say what its winner lacks.
+    let is_takeover =
+        chosen.is_essential && matches!(chosen.main().fact.kind, ConditionKind::Elected { .. });
+    !is_takeover && says_the_same(&chosen.main().fact, &step.main().fact)
 }
 
 /// Returns whether the sentence about `other` tells nothing new to a reader of that about `one`.

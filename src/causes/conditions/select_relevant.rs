@@ -114,7 +114,7 @@ pub(crate) fn explanation_steps<'a>(
     all.retain(|it| it.count() >= it.main().fact.kind.occurrences_min());
     violation::drop_later_losses(&mut all);
     if failure.class == ExplainedFailures::Safety {
-        violation::drop_bystanders_of_read(&mut all, log);
+        violation::trace_bad_read(&mut all, log);
     }
     drop_stray_unread_messages(&mut all);
     drop_stray_monitor_reports(&mut all);
@@ -320,10 +320,6 @@ impl Failure<'_> {
             if self.class != ExplainedFailures::Liveness {
                 limit =
                     violation::weigh(step, exposure.log, self.class == ExplainedFailures::Safety);
-            }
-            if self.class == ExplainedFailures::Safety && violation::is_takeover(step, exposure.log)
-            {
-                step.importance = Importance::Key;
             }
             if self.focus.is_of_queue && violation::follows_redelivery(step, exposure.log) {
                 (step.is_on_path, limit) = (false, Importance::Supporting);

@@ -105,12 +105,14 @@ impl<'a> Step<'a> {
         self.conditions.iter().map(|condition| condition.events().len() as u64).sum()
     }
 
-    /// Returns whether each of the step's nodes has more than one of its events.
-    pub fn recurs_at_each_node(&self) -> bool {
-        self.nodes().into_iter().all(|node| {
-            let own = self.conditions.iter().filter(|condition| condition.fact.node == Some(node));
+    /// Returns the nodes at which the step's event occurs more than once.
+    pub fn recurring_nodes(&self) -> BTreeSet<Address> {
+        let mut nodes = self.nodes();
+        nodes.retain(|node| {
+            let own = self.conditions.iter().filter(|condition| condition.fact.node == Some(*node));
             own.flat_map(|condition| condition.events()).count() > 1
-        })
+        });
+        nodes
     }
 
     /// Counts the separate periods of a state. One that begins as another ends continues it.

@@ -8,7 +8,7 @@ use super::condition_log::{ABOUT_FAILURE, Condition, ConditionLog};
 use super::step::Step;
 use crate::sim::client::ANSWER;
 use crate::sim::event_and_timer_text::REDELIVERING;
-use crate::sim::{Address, DecisionKind, DropReason, EventId};
+use crate::sim::{DecisionKind, DropReason, EventId};
 
 /// Returns the occurrence of a step that led to a single violation: one about its own requests,
 /// or else the latest that is its causal ancestor.
@@ -52,32 +52,30 @@ pub(super) fn weigh(step: &mut Step<'_>, log: &ConditionLog, is_safety: bool) ->
     if is_bystander { Importance::Minor } else { Importance::Deciding }
 }
 
-/// Returns the node that served the read which shows the violation, if a read does.
-fn server_of_bad_read(log: &ConditionLog) -> Option<Address> {
-    let mut facts = log.conditions.iter().map(|condition| &condition.fact);
-    facts.find(|fact| matches!(fact.kind, ConditionKind::BadRead { .. }))?.node
-}
-
-/// Returns whether a step is the election of the node that went on to serve the bad read.
-pub(super) fn is_takeover(step: &Step<'_>, log: &ConditionLog) -> bool {
-    let fact = &step.main().fact;
-    matches!(fact.kind, ConditionKind::Elected { .. }) && fact.node == server_of_bad_read(log)
-}
-
-/// Removes the steps that lead up to a bad read in time, but play no part in it.
-pub(super) fn drop_bystanders_of_read(steps: &mut Vec<Step<'_>>, log: &ConditionLog) {
-    if server_of_bad_read(log).is_none() {
-        return;
+/// If a read shows the violation, requires the election of the node that served it, and removes the
+/// steps that precede the read but play no part in it.
+pub(super) fn trace_bad_read(steps: &mut Vec<Step<'_>>, log: &ConditionLog) {
+    use {ConditionKind as K, DecisionKind as D};
+    let facts = || log.conditions.iter().map(|condition| &condition.fact);
+    let Some(read) = facts().find(|fact| matches!(fact.kind, K::BadRead { .. })) else { return };
+    let elections = steps.iter_mut().filter(|step| {
+        matches!(step.main().fact.kind, K::Elected { .. }) && step.main().fact.node == read.node
+    });
+    let mut replaced = BTreeSet::new();
+    if let Some(takeover) = elections.max_by_key(|step| step.main().first()) {
+        takeover.importance = Importance::Key;
+        takeover.is_on_path = true;
+        takeover.is_essential = true;
+        replaced = takeover.peers();
     }
-    let takeovers = steps.iter().filter(|step| is_takeover(step, log));
-    let replaced: BTreeSet<Address> = takeovers.flat_map(Step::peers).collect();
-    let is_aborted = |transaction| {
-        let abort = ConditionKind::TransactionOutcome { transaction, commit: false };
-        log.conditions.iter().any(|condition| condition.fact.kind == abort)
-    };
+    let is_invented = matches!(read.kind, K::BadRead { value: Some(_), write: None, .. });
     steps.retain(|step| match step.main().fact.kind {
-        ConditionKind::Dropped(DropReason::Down) => !step.peers().is_subset(&replaced),
-        ConditionKind::TransactionOutcome { transaction, commit: true } => is_aborted(transaction),
+        K::Dropped(DropReason::Down) => !step.peers().is_subset(&replaced),
+        // A leader that starts without some writes serves old values, but invents none.
+        K::Decided { kind: D::RecoversLog { .. } | D::SkipsCatchUp, .. } => !is_invented,
+        K::TransactionOutcome { transaction, commit: true } => {
+            facts().any(|fact| fact.kind == K::TransactionOutcome { transaction, commit: false })
+        }
         _ => true,
     });
 }

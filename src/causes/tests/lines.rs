@@ -1,7 +1,7 @@
 //! Checks the lines of one explanation: what merging adds to them, and that they cover the harm.
 
 use super::message_claims::is_attempt_of;
-use super::{RawRequest, Trace, Verdicts};
+use super::{RawRequest, Trace, Verdicts, nodes_in};
 use crate::causes::CauseAnalysis;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::sim::{Address, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};
@@ -63,7 +63,9 @@ impl Verdicts {
                 self.judge("requests waited on a step on the path", is_most, || line.text.clone());
             }
             if line.text.ends_with("a crash loop") {
-                let loops = step.nodes().into_iter().all(|node| count_crashes(trace, node) > 1);
+                let (first, again) = line.text.split_once(", and ").expect("it has two clauses");
+                let named = if again.starts_with("again") { first } else { again };
+                let loops = nodes_in(named).into_iter().all(|node| count_crashes(trace, node) > 1);
                 self.judge("a node in a crash loop crashes again", loops, || line.text.clone());
             }
             lines.push(line.text);

@@ -5,10 +5,11 @@ use super::sentence::number_after;
 use super::{Trace, Verdicts};
 use crate::causes::conditions::Focus;
 use crate::causes::conditions::condition_kind::ConditionKind as K;
-use crate::causes::{CauseAnalysis, Stage};
+use crate::causes::{CauseAnalysis, Stage, episodes};
 use crate::lab::assessment::{Assessment, Grade};
 use crate::lab::text::service_explanations::NO_TIME_TO_RETRY;
 use crate::oracles::Signal;
+use crate::oracles::client_harm::Harm;
 use crate::oracles::errors::false_suspicion;
 use crate::oracles::failures::no_lost_update;
 use crate::sim::{Address, EventKind, FaultId, Instant, Op, Outcome, ProtocolEvent, Reaction};
@@ -267,6 +268,7 @@ fn a_wrong_read_after_a_failover_is_traced_to_the_node_that_took_over() {
         let (line, fact, _) = election.unwrap_or_else(|| panic!("{:#?}", brief.lines));
         assert_eq!(fact.node, successor.and_then(|record| record.who));
         assert!(line.is_reaction);
+        assert!(line.is_deciding || case.0 == raft.0, "{:#?}", brief.lines);
         for (_, fact, _) in &steps {
             assert!(!matches!(fact.kind, K::BitFlip(_) | K::Dropped(_)), "{:#?}", brief.lines);
         }
@@ -291,8 +293,7 @@ fn a_clock_that_prolongs_a_lease_has_a_step() {
         workload: Register(clients: 8, rate_per_second: 200, reads_percent: 95)"#;
     const CUT: &str = r#"at: "2s", fault: Partition(kind: Complete, isolate: Node("n2"))"#;
     let jump = Case(CLUSTER, &[CUT, r#"at: "2050ms", fault: ClockStep(node: "n2", by: "-3s")"#]);
-    let drift =
-        Case(CLUSTER, &[CUT, r#"at: "2050ms", fault: ClockDrift(node: "n2", ppm: -900000)"#]);
+    let drift = Case(CLUSTER, &[CUT, r#"at: "1s", fault: ClockDrift(node: "n2", ppm: -500000)"#]);
     for case in [jump, drift] {
         let (session, analysis) = case.explain(1);
         let brief = analysis.brief(&session);
@@ -313,7 +314,7 @@ fn a_full_disk_is_a_crash_loop_only_if_the_node_crashes_again() {
     for (case, is_loop) in [(lasting, true), (brief, false)] {
         let (session, analysis) = case.explain(1);
         let lines = analysis.brief(&session).lines;
-        for words in ["crash loop", "lost repeatedly"] {
+        for words in ["crash loop", "keeps losing"] {
             assert_eq!(lines.iter().any(|line| line.text.contains(words)), is_loop, "{lines:#?}");
         }
     }
@@ -348,4 +349,27 @@ fn one_impaired_link_does_not_stall_gossip_on_a_busy_key() {
     );
     assert_eq!(Assessment::of(&slow.run(1, None)).grade(), Grade::Ok);
     assert_eq!(Assessment::of(&cut_off.run(1, None)).grade(), Grade::Stalled);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_fault_that_was_healed_long_ago_does_not_contribute_to_a_new_outage() {
+    let case = Case(
+        r#"protocol: Raft(), nodes: 3, until: "19s", workload: Register(rate_per_second: 20)"#,
+        &[
+            r#"at: "1s", until: "2s", fault: Pause(node: Leader)"#,
+            r#"at: "14s", until: "17s", fault: SendOmission(node: "n1", rate: 0.5)"#,
+            r#"at: "15s", fault: CrashRecovery(node: "n2")"#,
+        ],
+    );
+    let session = case.run(30, None);
+    let mut later = episodes(&session);
+    later.retain(|episode| episode.finding.at > Instant(14_000_000));
+    later.retain(|episode| Harm::of(&episode.finding) == Some(Harm::Slow));
+    assert!(!later.is_empty());
+    for episode in later {
+        let chain = CauseAnalysis::of_episode(&session, &episode.finding, &episode.also).finish();
+        let blamed: Vec<FaultId> = chain.faults.iter().map(|named| named.fault).collect();
+        assert!(!blamed.is_empty() && !blamed.contains(&FaultId(1)), "{blamed:?}");
+    }
 }

@@ -88,8 +88,13 @@ impl Claim<'_> {
 
     pub fn gets_its_share(&self) -> bool {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
-        let callees = self.trace.until(self.record.id).iter().filter_map(|it| match it.what {
-            EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
+        // Neither a monitor's probes nor an instance's own health checks pass the load balancer.
+        let records = self.trace.until(self.record.id).iter();
+        let records = records.filter(|record| !matches!(record.who, Some(Address::Monitor(_))));
+        let callees = records.filter_map(|record| match record.what {
+            EventKind::Sent { to, detail }
+                if detail.kind.nature == MessageClass::Request && record.who != Some(to) =>
+            {
                 Some(to)
             }
             _ => None,

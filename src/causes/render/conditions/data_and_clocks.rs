@@ -9,15 +9,27 @@ use crate::sim::event_and_timer_text::note_text;
 
 pub(super) const SENTENCES: &[SentenceWriter] = &[storage_sentence];
 
+fn full_disk_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> String {
+    let crash = format!("a write to a full disk crashes {}", context.all_nodes);
+    let looping = context.step.recurring_nodes();
+    let restart = inflect(looping.len(), "it restarts", "they restart");
+    match looping.len() {
+        0 => crash,
+        count if count == context.node_count => {
+            format!("{crash}, and again after {restart}: a crash loop")
+        }
+        _ => {
+            let nodes = narrator.format_nodes(looping);
+            format!("{crash}, and {nodes} again after {restart}: a crash loop")
+        }
+    }
+}
+
 fn storage_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let (SentenceContext { node, all_nodes, fact, .. }, values) = (it, &narrator.values);
     Some(match &fact.kind {
         ConditionKind::DiskLoss => format!("the crash makes {all_nodes} lose writes"),
-        ConditionKind::DiskFull if it.step.recurs_at_each_node() => format!(
-            "a write to a full disk crashes {all_nodes}, and again after {}: a crash loop",
-            it.verb("it restarts", "they restart")
-        ),
-        ConditionKind::DiskFull => format!("a write to a full disk crashes {all_nodes}"),
+        ConditionKind::DiskFull => full_disk_sentence(narrator, it),
         ConditionKind::ClockDrift(drift_ppm) => {
             let pace = if *drift_ppm < 0 { "slow" } else { "fast" };
             format!(

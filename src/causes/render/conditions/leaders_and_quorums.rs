@@ -69,7 +69,7 @@ fn quorum_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Stri
             match rule {
                 _ if unavailable.is_empty() => format!("the cluster is partitioned, and {lost}"),
                 QuorumRule::Consensus if it.step.periods() >= REPEATS_MIN => {
-                    format!("the quorum is lost repeatedly, at first because {why}")
+                    format!("the cluster keeps losing its quorum, at first because {why}")
                 }
                 QuorumRule::Consensus => format!("{lost}, because {why}"),
                 _ => format!("{why}, and {lost}"),
