@@ -45,7 +45,8 @@ const fn delay_max(effect: Effect) -> Span {
 /// it comes a little later would look like a cure.
 pub(super) fn horizon(question: &Question, run: &Ledger) -> Instant {
     let is_recent = |at: &Instant| Some(at) >= question.changes.last();
-    let settled = question.effects.iter().filter_map(|&effect| {
+    let errors = question.errors.iter().map(|property| Effect::Violation(property));
+    let settled = question.effects.iter().copied().chain(errors).filter_map(|effect| {
         let first = match effect {
             Effect::Requests(fate) => run
                 .fates(question.now)

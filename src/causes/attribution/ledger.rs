@@ -10,7 +10,7 @@ use crate::lab::session::request_log::{Contract, Status};
 use crate::lab::session::silent_stalls::SilentStalls;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::finding_facts::Request;
-use crate::oracles::{Severity, Signal, Subject};
+use crate::oracles::{Signal, Subject};
 use crate::sim::{Address, ClientReport, EventKind, Instant, Op, Outcome, Record};
 
 /// What a request can suffer, as the lanes count it.
@@ -105,7 +105,7 @@ impl Ledger {
             Signal::Raised(finding) => {
                 let is_counted = Harm::of(finding).is_some_and(Harm::is_per_request)
                     && matches!(finding.subject, Subject::Call(..));
-                if finding.grade != Severity::Deviation && !is_counted {
+                if !is_counted {
                     // A safety violation is an event. It would otherwise hide every later one.
                     let end = finding.is_safety().then_some(finding.at);
                     self.violations.push((finding.property, finding.subject, finding.at, end));

@@ -4,7 +4,7 @@
 //! Reruns follow the run instead of starting again, and keep their history. The marks therefore
 //! depend only on the run and the time.
 //!
-//! Non-goals: the errors in between, and fixes.
+//! Non-goals: fixes, and the errors of a fault that has caused a failure.
 
 mod comparison;
 mod ledger;
@@ -57,6 +57,8 @@ pub(crate) enum Blame {
     ChangedLeader,
     /// There is less harm without the fault, but not with other seeds, or there is worse instead.
     Unclear,
+    /// The failures are the same without the fault, but an oracle no longer finds this error.
+    CausedError(&'static str),
     /// A failure needs some of the faults that were active during it, but no particular one.
     NotNeeded,
     NotACause,
@@ -210,6 +212,7 @@ impl Attribution {
         match &self.answer {
             Some((answered, blames))
                 if question.effects == answered.effects
+                    && question.errors == answered.errors
                     && question.now.since(answered.now) <= LAG_MAX =>
             {
                 blames.clone()

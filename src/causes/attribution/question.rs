@@ -32,6 +32,8 @@ pub(super) struct Question {
     pub now: Instant,
     /// Most serious first.
     pub effects: BTreeSet<Effect>,
+    /// The properties of the errors that oracles have found.
+    pub errors: BTreeSet<&'static str>,
     /// Whether the lanes also show a failure that reruns do not measure.
     pub is_partial: bool,
     /// Whether the lanes count overdue requests as slow.
@@ -82,7 +84,9 @@ impl Question {
         let acted = faults.filter(|it| it.activated.is_some()).take(FAULTS_MAX);
         let period = |start, end: Option<Instant>| Bar { start, end: end.unwrap_or(run.now) };
         let changes = run.faults.iter().flat_map(|it| [Some(it.onset), it.healed]).flatten();
+        let errors = run.all_findings().filter(|finding| run.is_error(finding));
         let question = Question {
+            errors: errors.map(|finding| finding.property).collect(),
             now: run.now,
             all_faults: run.faults.iter().map(|it| it.fault.id).collect(),
             is_partial: failures.iter().any(Vec::is_empty),

@@ -153,7 +153,7 @@ fn the_run_without_a_fault_has_the_harm_that_its_mark_says() {
                 Assessment::of(run).all_findings().any(crate::oracles::Finding::is_safety)
             };
             let (kind, is_right) = match &blame {
-                Blame::NotACause | Blame::NotNeeded => {
+                Blame::NotACause | Blame::NotNeeded | Blame::CausedError(_) => {
                     let is_safer = is_unsafe(&session) && !is_unsafe(&other);
                     let has_fewer =
                         both.any(|((_, with), (_, without))| without * 3 / 2 + 4 < with);
@@ -448,5 +448,23 @@ fn a_healed_crash_is_not_blamed_in_the_first_moment_of_a_violation() {
         assert!(blames.values().map(is_unsafe).eq([false, true]), "seed {seed}: {blames:?}");
         let violation = chains(&session).into_iter().find(|it| it.1.is_some_and(Harm::is_unsafe));
         assert_eq!(violation.expect("an explanation").2, [FaultId(2)], "seed {seed}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_fault_that_causes_only_an_error_is_not_cleared() {
+    for (step, expected) in [("-3s", Blame::CausedError("two leaders")), ("-1us", Blame::NotACause)]
+    {
+        let text = format!(
+            r#"Scenario(title: "Clock", protocol: PrimaryBackup(lease_reads: true), nodes: 4,
+                faults: [
+                (id: "a", at: "5s", until: "9s", fault: Partition(kind: Complete, isolate: Leader)),
+                (id: "b", at: "5.1s", fault: ClockStep(node: Node("n2"), by: "{step}"))])"#
+        );
+        let mut session = Session::new(read_scenario("clock", &text).expect("valid"), 1);
+        wait(&mut session, 10_000);
+        let blames = Attribution::complete(&session).blames();
+        assert_eq!(blames.get(&FaultId(2)).unwrap_or(&Blame::NotACause), &expected, "{step}");
     }
 }

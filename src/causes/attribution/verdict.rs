@@ -132,6 +132,16 @@ impl Judge<'_> {
         Ok(if caused.is_empty() { otherwise } else { Blame::Caused(caused) })
     }
 
+    /// Returns the mark of a fault that has caused no failure.
+    fn blame_for_errors(&self, fault: FaultId) -> Result<Blame, Variation> {
+        for &property in &self.question.errors {
+            if let Blame::Caused(_) = self.blame_for(Effect::Violation(property), fault)? {
+                return Ok(Blame::CausedError(property));
+            }
+        }
+        Ok(Blame::NotACause)
+    }
+
     /// Lists the periods whose harm needs some fault, but no particular one.
     fn overdetermined(&self) -> Result<Vec<Bar>, Variation> {
         let mut found = Vec::new();
@@ -170,6 +180,7 @@ impl Judge<'_> {
             let blame = match self.blame(fault)? {
                 Blame::NotACause if shared.iter().any(is_during) => Blame::NotNeeded,
                 Blame::NotACause if !measures_all => continue,
+                Blame::NotACause => self.blame_for_errors(fault)?,
                 blame => blame,
             };
             blames.insert(fault, blame);

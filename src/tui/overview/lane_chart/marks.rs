@@ -1,6 +1,6 @@
 //! Words what reruns have shown about a fault.
 
-use crate::causes::attribution::{Blame, Blames, Effect, Fate, Share};
+use crate::causes::attribution::{Blame, Effect, Fate, Share};
 use crate::lab::assessment::properties;
 use crate::lab::session::request_log::Counts;
 use crate::oracles::display_names;
@@ -44,25 +44,8 @@ fn amount(Share { effect, drop, sure }: Share, counts: Counts) -> [String; 2] {
     forms.map(|it| if sure < drop { format!("at least {it}") } else { it })
 }
 
-/// Returns whether other faults are blamed for the same requests, so that the counts do not add up.
-fn is_shared(effect: Effect, all: &Blames, counts: Counts) -> bool {
-    let total = match effect {
-        Effect::Requests(Fate::Corrupt) => counts.wrong_reads,
-        Effect::Requests(Fate::Stale) => counts.stale_reads,
-        Effect::Requests(Fate::Failed) => counts.failed(),
-        Effect::Requests(Fate::Slow) => counts.slow,
-        _ => return false,
-    };
-    let amount = |blame: &Blame| match blame {
-        Blame::Caused(effects) => effects.iter().find(|it| it.effect == effect).map(|it| it.sure),
-        _ => None,
-    };
-    let amounts = all.values().filter_map(amount);
-    amounts.clone().count() > 1 && amounts.sum::<u64>() > total.into()
-}
-
 /// Returns the forms of a fault's mark, longest first. `counts.slow` is that of the lanes.
-pub(super) fn of_one(blame: &Blame, all: &Blames, counts: Counts) -> Vec<String> {
+pub(super) fn of_one(blame: &Blame, counts: Counts) -> Vec<String> {
     let effects = match blame {
         Blame::Caused(effects) => effects,
         Blame::Worsened(share) => {
@@ -80,6 +63,10 @@ pub(super) fn of_one(blame: &Blame, all: &Blames, counts: Counts) -> Vec<String>
             return ["caused some, prevented some", "mixed effect"].map(String::from).into();
         }
         Blame::Unclear => return vec!["effect unclear".to_owned()],
+        Blame::CausedError(property) => {
+            let error = display_names::error_name(property);
+            return vec![format!("caused {error}"), "caused an error".to_owned()];
+        }
         Blame::NotNeeded => {
             return ["fails without it too", "fails anyway"].map(String::from).into();
         }
@@ -87,15 +74,13 @@ pub(super) fn of_one(blame: &Blame, all: &Blames, counts: Counts) -> Vec<String>
         Blame::NotACause => return vec!["not a cause".to_owned()],
     };
     let forms: Vec<_> = effects.iter().map(|it| amount(*it, counts)).collect();
-    let verb = if is_shared(effects[0].effect, all, counts) { "co-caused" } else { "caused" };
-    let list = |verb: &str, kept: usize, form: usize| {
-        let parts = forms[..kept].iter().map(|it| it[form].as_str());
-        format!("{verb} {}", parts.collect::<Vec<_>>().join(", "))
+    let list = |kept: usize, form: usize| {
+        let parts = forms[..kept].iter().map(|part| part[form].as_str());
+        format!("caused {}", parts.collect::<Vec<_>>().join(", "))
     };
-    let mut marks = vec![list(verb, forms.len(), 0)];
-    marks.extend((1..forms.len()).rev().map(|kept| list(verb, kept, 0) + " etc."));
-    marks.extend([0, 1].map(|form| list(verb, 1, form)));
-    marks.extend([0, 1].map(|form| list("caused", 1, form)));
+    let mut marks = vec![list(forms.len(), 0)];
+    marks.extend((1..forms.len()).rev().map(|kept| list(kept, 0) + " etc."));
+    marks.extend([0, 1].map(|form| list(1, form)));
     // A narrow screen has no room for both the verb and "at least".
     marks.extend((effects[0].sure < effects[0].drop).then(|| forms[0][1].clone()));
     marks.push("caused a failure".to_owned());

@@ -201,7 +201,7 @@ fn fault(summary: &RunSummary<'_>, fault: &AssessedFault) -> Row {
     };
     let (class, blame) = (faults::class(spec).title(), summary.blames.get(&id));
     let notes = match blame {
-        Some(blame) => marks::of_one(blame, &summary.blames, request_counts(summary)),
+        Some(blame) => marks::of_one(blame, request_counts(summary)),
         None if fault.is_armed => vec!["armed".to_owned()],
 
         None if fault.stage == FaultStatus::Dormant => vec!["latent".to_owned()],
