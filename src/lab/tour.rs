@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::assessment::{AssessedFault, Assessment};
 use super::scenario::{PlannedSwitch, builtin, former_rules};
-use super::session::scenario_variant::as_written;
+use super::session::same_targets::for_rerun;
 use super::walkthrough::{Assumed, Measure, Pattern};
 use super::{Change, RunCommand, Scenario, Session, parse, read_scenario};
 use crate::faults::{self, FaultSpec, Target};
@@ -171,7 +171,7 @@ pub(crate) fn settled_at(run: &Assessment<'_>) -> Instant {
     run.faults.iter().filter_map(|it| it.healed).max().unwrap_or_default() + SETTLING
 }
 
-fn is_on_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+pub(crate) fn is_on_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
     let leader = run.cluster.leaders.first();
     fault.has_hit_leader || leader.is_some_and(|(node, _)| fault.targets.contains(node))
 }
@@ -196,12 +196,15 @@ impl Comparison {
     pub fn start(&'static self, run: &Assessment<'_>) -> Option<Session> {
         let fault = run.faults.last()?;
         let change = self.change();
-        let mut scenario = as_written(run.session);
+        let mut scenario = for_rerun(run.session);
         if self.measure.is_none() {
             return change.start(&scenario, None, run.session.seed());
         }
-        let planned = scenario.faults.last_mut()?;
-        planned.at = planned.at.max(self.not_before);
+        let index = scenario.fault_ids().iter().position(|id| *id == fault.fault.id)?;
+        let planned = scenario.faults.get_mut(index)?;
+        let delay = Span(self.not_before.0.saturating_sub(planned.at.0));
+        planned.at = planned.at + delay;
+        planned.until = planned.until.map(|until| until + delay);
         if let Change::Switch { switch, on } = change {
             // A switch can wait for the fault, so that both runs have the same past.
             let at = Span(planned.at.0.saturating_sub(SWITCH_LEAD.0));
@@ -209,7 +212,8 @@ impl Comparison {
             return Some(Session::new(scenario, run.session.seed()));
         }
         // With another past, the other run may have another leader.
-        if fault.targets.len() == 1 && is_on_leader(run, fault) {
+        let is_domain = matches!(planned.fault.inner(), FaultSpec::Correlated { .. });
+        if fault.targets.len() == 1 && is_on_leader(run, fault) && !is_domain {
             planned.fault = planned.fault.clone().aimed(|_| Some(Target::Leader));
         }
         change.start(&scenario, None, run.session.seed())

@@ -10,7 +10,7 @@ use super::remedy_candidates::{SafetyEffect, safety_effect};
 #[doc(hidden)]
 pub use crate::compat::types::causes_counterfactual_variants::*;
 use crate::lab::parse::name_lookup;
-use crate::lab::session::scenario_variant::as_written;
+use crate::lab::session::same_targets::for_rerun;
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Change, ComparisonRun, Incident, Scenario, Session};
 use crate::oracles::client_harm::Harm;
@@ -54,15 +54,18 @@ impl RunVariant {
     /// fault, toggles a mechanism, uses another algorithm, or changes a setting. The setting
     /// changes come from `asked` and from the scenario's incident file.
     pub fn all(session: &Session, asked: &[String]) -> Vec<RunVariant> {
-        let faults = session.faults();
+        // After a rewind, the other run has the later faults too.
+        let end = session.at_end();
+        let faults = end.faults();
         let without = faults.iter().rev().take(FAULTS_MAX).map(|(fault, stage)| {
             RunVariant::Without(
                 fault.id,
-                fault_descriptions::describe_with_status(session, fault, *stage),
+                fault_descriptions::describe_with_status(&end, fault, *stage),
             )
         });
         let scenario = session.scenario();
-        let mut changes = Change::all(scenario, &session.scene().switches);
+        let written = for_rerun(&end);
+        let mut changes = Change::all(&written, &session.switches_of_branch());
         // After a safety violation, do not offer to disable a safety rule. That could avoid the
         // violation by chance, and would then look like a fix.
         if session.active_findings().into_iter().filter_map(Harm::of).any(Harm::is_unsafe) {
@@ -74,7 +77,6 @@ impl RunVariant {
             .map(|other| RunVariant::Named(other.name.clone(), Change::Setting(other.set.clone())));
         let mut all: Vec<RunVariant> = without.chain(named).collect();
         let protocols = Change::algorithms(&Scenario { switches: Vec::new(), ..scenario.clone() });
-        let written = as_written(session);
         for change in changes.filter(|change| change.affects(session)).chain(protocols) {
             let can_begin =
                 change.start(&written, session.custom_protocol(), session.seed()).is_some();
@@ -91,20 +93,16 @@ impl RunVariant {
     pub fn begin(&self, session: &Session) -> Option<ComparisonRun> {
         match self {
             RunVariant::Without(fault, _) => {
-                let plan = pin_fault_targets::without(&pin_fault_targets::named(session), |id| {
-                    id == *fault
-                });
-                let targets = session.targets_of(*fault).unwrap_or_default().to_vec();
-                let faults = session.faults();
-                let since = faults.iter().find(|(known, _)| known.id == *fault)?.0.at;
+                let end = session.at_end();
+                let plan =
+                    pin_fault_targets::without(&pin_fault_targets::named(&end), |id| id == *fault);
+                let targets = end.targets_of(*fault).unwrap_or_default().to_vec();
+                let since = end.faults().iter().find(|(known, _)| known.id == *fault)?.0.at;
                 Some(ComparisonRun::new(session.replanned(plan), targets, since).beside(session))
             }
             RunVariant::With(change) | RunVariant::Named(_, change) => {
-                let other = change.start(
-                    &as_written(session),
-                    session.custom_protocol(),
-                    session.seed(),
-                )?;
+                let other =
+                    change.start(&for_rerun(session), session.custom_protocol(), session.seed())?;
                 Some(ComparisonRun::new(other, Vec::new(), Instant::ZERO).beside(session))
             }
         }

@@ -19,19 +19,24 @@ use crate::sim::{
 /// Returns a session's inputs with each fault pinned. If the session has discarded records, the run
 /// is replayed to recover the applied primitives.
 pub fn pinned(session: &Session) -> Vec<TimedInput> {
+    pin(session.journal(), &applied_until(session, session.clock()).iter().collect::<Vec<_>>())
+}
+
+/// Returns the records of the applied fault primitives, at least up to `end`.
+fn applied_until(session: &Session, end: Instant) -> Vec<Record> {
     if session.memory_begins() == EventId(0) {
-        return pin(session.journal(), &Memory::pulled(session));
+        return Memory::pulled(session).into_iter().cloned().collect();
     }
     let journal = session.journal().to_vec();
     let mut trial = session.trial(journal, TraceLevel::Milestones);
     let mut applied = Vec::new();
-    trial.run(session.clock(), |record, _| {
+    trial.run(end, |record, _| {
         if matches!(record.what, EventKind::Pulled { .. }) {
             applied.push(record.clone());
         }
         ControlFlow::Continue(())
     });
-    pin(session.journal(), &applied.iter().collect::<Vec<_>>())
+    applied
 }
 
 /// Rewrites each fault in `journal` to use the times and target nodes at which it was actually
@@ -54,7 +59,10 @@ pub fn pin(journal: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
 /// nodes that they resolved to. Unlike [`pinned`], this keeps the steps of each fault that have not
 /// been applied yet.
 pub fn named(session: &Session) -> Vec<TimedInput> {
-    name_targets(session.journal(), &Memory::pulled(session))
+    let by_role = session.faults().into_iter().filter(|(fault, _)| fault.spec.wants_leader());
+    let onsets = by_role.filter_map(|(fault, _)| Some(session.fault_history(fault.id).applied?.1));
+    let applied = applied_until(session, onsets.max().unwrap_or_default() + Span(1));
+    name_targets(session.journal(), &applied.iter().collect::<Vec<_>>())
 }
 
 /// Like [`named`], with the records of the applied fault primitives.

@@ -3,7 +3,7 @@
 
 use crate::lab::scenario::build_simulation::hampers_disks;
 use crate::lab::scenario::suggested_overrides;
-use crate::lab::session::scenario_variant::quorums_intersect;
+use crate::lab::session::scenario_variant::{quorums_intersect, tolerates_any_domain};
 use crate::lab::{Change, Scenario, Session};
 use crate::mechanisms::{self, SafetyRole};
 use crate::sim::TraceLevel;
@@ -91,12 +91,12 @@ pub(super) fn candidate_changes(session: &Session, written: &Scenario) -> Vec<Ch
         }
         _ => true,
     });
-    // If spreading the nodes across zones is an option, do not also suggest adding nodes. As long
-    // as some zone holds a majority, adding nodes only changes which zone's failure stops the
-    // cluster.
-    if changes.contains(&Change::Spread) {
-        changes.retain(|change| !matches!(change, Change::Nodes(_)));
-    }
+    // As long as the cluster does not survive the loss of its largest zone, adding nodes only
+    // changes which zone's failure stops it.
+    changes.retain(|change| {
+        !matches!(change, Change::Nodes(_))
+            || change.apply(written).is_some_and(|larger| tolerates_any_domain(&larger))
+    });
     // Drop changes after which quorums no longer overlap, as when nodes are added but the quorum
     // size is fixed.
     let is_sound = |changed: Scenario| quorums_intersect(&changed) || !quorums_intersect(written);

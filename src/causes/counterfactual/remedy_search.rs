@@ -17,7 +17,7 @@ use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
 pub use crate::causes::render::fixes::tell;
 use crate::lab::scenario::build_simulation::journal;
-use crate::lab::session::scenario_variant::as_written;
+use crate::lab::session::same_targets::for_rerun;
 use crate::lab::{Change, CustomProtocol, Scenario, Session, Trial};
 use crate::oracles::Subject;
 use crate::oracles::client_harm::{Harm, HarmLog};
@@ -119,7 +119,7 @@ impl Remedies {
         let violation = active.find(|it| Harm::of(it).is_some_and(Harm::is_unsafe));
         let settled = violation.map(|it| (it.at + GRACE).min(Instant(session.scenario().until.0)));
         let (original_scenario, event_count) =
-            (as_written(session), session.position().moves.max(1));
+            (for_rerun(session), session.position().moves.max(1));
         let changes = remedy_candidates::candidate_changes(session, &original_scenario).into_iter();
         let changes = changes.take((PHASE_EVENT_BUDGET / event_count).max(CANDIDATES_MIN) as usize);
         let mut changes: Vec<Change> = changes.collect();

@@ -3,10 +3,14 @@
 //! The comparison can ignore the events at chosen nodes or clients. It then finds the first point
 //! at which any of the remaining nodes or clients could tell the two runs apart.
 
+use std::collections::BTreeSet;
+
+use super::command::FaultStatus;
 use super::{Seek, Session};
 #[doc(hidden)]
 pub use crate::compat::types::lab_session_comparison_run::*;
-use crate::sim::{Address, EventId, EventKind, Instant, Record};
+use crate::lab::Names;
+use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record};
 
 /// A second run that advances in lockstep with a primary run, so that their events can be compared.
 #[derive(Clone, Debug)]
@@ -96,6 +100,36 @@ impl ComparisonRun {
         }
         arrived
     }
+
+    /// Finds the newest fault that has hit other nodes here than in `run`, and lists those nodes.
+    /// Of the faults that are healed, only the run's latest counts.
+    pub(crate) fn retargeted(&self, run: &Session) -> Option<(FaultId, Vec<Address>)> {
+        if self.session.clock() != run.clock() {
+            return None;
+        }
+        let theirs = self.session.faults();
+        for (age, (fault, status)) in run.faults().into_iter().rev().enumerate() {
+            let is_shared = theirs.iter().any(|(other, _)| other.id == fault.id);
+            if !is_shared || age > 0 && status == FaultStatus::Healed {
+                continue;
+            }
+            let hit = targets(&self.session, fault.id);
+            if named(&self.session, &hit) != named(run, &targets(run, fault.id)) {
+                return Some((fault.id, hit));
+            }
+        }
+        None
+    }
+}
+
+fn targets(session: &Session, fault: FaultId) -> Vec<Address> {
+    session.fault_history(fault).targets.into_iter().map(|(_, node)| node).collect()
+}
+
+/// In a service graph, an instance keeps its name when a change shifts its address.
+fn named(session: &Session, nodes: &[Address]) -> BTreeSet<String> {
+    let names = Names::of(session.scenario());
+    nodes.iter().map(|node| names.tell(&node.to_string())).collect()
 }
 
 impl Shared {

@@ -27,12 +27,14 @@ mod protocol_facts;
 pub(crate) mod read_checker;
 mod recorded_branch;
 pub(crate) mod request_log;
+pub(crate) mod same_targets;
 pub mod scenario_variant;
 pub(crate) mod service_samples;
 pub(crate) mod silent_stalls;
 mod trace_buffer;
 pub(crate) mod track_service_calls;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -216,6 +218,26 @@ impl Session {
     /// one simulated so far.
     pub fn in_past(&self) -> bool {
         self.rewound_state.is_some()
+    }
+
+    /// Returns the run at the end of its branch, where all of the user's commands have acted.
+    pub(crate) fn at_end(&self) -> Cow<'_, Session> {
+        let mut end = Cow::Borrowed(self);
+        if self.in_past() {
+            end.to_mut().seek(Seek::End);
+        }
+        end
+    }
+
+    /// Lists the switches with their present states, and those that come with a later fault.
+    pub(crate) fn switches_of_branch(&self) -> Vec<(&'static str, bool)> {
+        let mut switches = self.scene().switches;
+        for (switch, on) in self.at_end().scene().switches {
+            if switches.iter().all(|(known, _)| *known != switch) {
+                switches.push((switch, on));
+            }
+        }
+        switches
     }
 
     /// Returns the simulated time shown to the user, at or after the last step.

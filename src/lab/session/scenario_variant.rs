@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::command::Origin;
+use super::same_targets;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::RUN_MAX;
 use crate::lab::scenario::script::port;
@@ -21,6 +22,7 @@ use crate::protocols::common::fault_bounds::{Bound, bound};
 use crate::protocols::{PROTOCOLS, ProtocolSpec};
 use crate::sim::collections::SmallMap;
 use crate::sim::collections::Sort;
+use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::script::{Sentence, directive};
 use crate::sim::{Domain, Input, Span};
 use crate::{mechanisms, protocols};
@@ -92,7 +94,11 @@ impl Change {
                 changed.switches.clear();
             }
         }
-        (changed != written && changed.check().is_ok()).then_some(changed)
+        if changed == written || changed.check().is_err() {
+            return None;
+        }
+        same_targets::keep(&written, &mut changed);
+        Some(changed)
     }
 
     /// Starts a run of the scenario with this change applied. Returns `None` if the change does not
@@ -106,7 +112,8 @@ impl Change {
     ) -> Option<Session> {
         if let Change::Algorithm(_) = self {
             let changed = self.apply(&Scenario { switches: Vec::new(), ..scenario.clone() })?;
-            let changed = port::adapt(scenario, changed, seed)?;
+            let mut changed = port::adapt(scenario, changed, seed)?;
+            carry_switches(scenario, &mut changed);
             return Some(Session::start(retitled(changed), None, seed));
         }
         Some(Session::start(retitled(self.apply(scenario)?), custom.cloned(), seed))
@@ -278,6 +285,26 @@ impl fmt::Display for Change {
     }
 }
 
+/// Gives a scenario with another protocol the switches that are not the former protocol's own, such
+/// as those of the clients and the capacity limit of an overload.
+fn carry_switches(former: &Scenario, changed: &mut Scenario) {
+    if former.switches.is_empty() {
+        return;
+    }
+    let own = build_simulation::own_switches(former);
+    let (limits, others): (Vec<_>, Vec<_>) =
+        former.switches.iter().cloned().partition(|planned| planned.switch == CAPACITY_LIMIT);
+    // The overload protections exist only with the limit.
+    if changed.has_unlimited_capacity() {
+        changed.switches.extend(limits);
+    }
+    let mut shared = build_simulation::switches(changed);
+    shared.retain(|switch| !own.contains(switch));
+    changed
+        .switches
+        .extend(others.into_iter().filter(|planned| shared.contains(&&*planned.switch)));
+}
+
 /// Replaces a title that a change may have made false, such as "Five Raft nodes". A textbook moment
 /// keeps its title, by which it is recognised.
 pub(crate) fn retitled(scenario: Scenario) -> Scenario {
@@ -330,6 +357,25 @@ fn largest_zone(scenario: &Scenario) -> (String, u16) {
     zones.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default()
 }
 
+/// Returns the number of nodes in the largest failure domain of a kind.
+pub(crate) fn largest_domain(scenario: &Scenario, domain: Domain) -> usize {
+    let mut sizes: SmallMap<String, usize> = SmallMap::new();
+    for place in build_simulation::locations_and_versions(scenario) {
+        *sizes.entry(place.name(domain)).or_default() += 1;
+    }
+    sizes.values().copied().max().unwrap_or_default()
+}
+
+/// Returns whether the scenario would tolerate each of its correlated faults in any domain.
+pub(crate) fn tolerates_any_domain(scenario: &Scenario) -> bool {
+    scenario.faults.iter().all(|planned| match planned.fault.inner() {
+        FaultSpec::Correlated { domain, .. } => {
+            largest_domain(scenario, *domain) <= usize::from(scenario.bound().down)
+        }
+        _ => true,
+    })
+}
+
 /// Describes how many nodes are in the largest zone: `3 of 5 nodes in zone a`. If the zone has no
 /// name, the text `unnamed` replaces `zone a`.
 fn describe_largest_zone(scenario: &Scenario, unnamed: &str) -> String {
@@ -345,13 +391,15 @@ pub fn name_of(switch: &str) -> String {
 
 /// Returns at least three zone names to spread the nodes over, starting with the scenario's own.
 /// Returns `None` if spreading would not help: no fault targets a physical failure domain, or no
-/// zone has a majority of the nodes.
+/// zone has half of the nodes.
 fn zones(scenario: &Scenario) -> Option<Vec<String>> {
     let is_local = |planned: &PlannedFault| match planned.fault.inner() {
         FaultSpec::Correlated { domain, .. } => *domain != Domain::Version,
         _ => false,
     };
-    if !scenario.faults.iter().any(is_local) || largest_zone(scenario).1 * 2 <= scenario.nodes {
+    let largest = largest_zone(scenario).1;
+    let is_even = largest <= scenario.nodes.div_ceil(ZONES as u16);
+    if !scenario.faults.iter().any(is_local) || largest * 2 < scenario.nodes || is_even {
         return None;
     }
     let mut zones: Vec<String> = match &scenario.topology {
@@ -369,8 +417,9 @@ fn zones(scenario: &Scenario) -> Option<Vec<String>> {
 }
 
 /// Converts a session to a scenario, with the user's commands as scheduled faults and switch
-/// changes.
+/// changes. After a rewind, it still has the later commands of the branch.
 pub fn as_written(session: &Session) -> Scenario {
+    let session = &*session.at_end();
     let mut scenario = session.scenario().clone();
     // A script heals with a line, which keeps its place among the others.
     let has_script = session.has_sentences();

@@ -5,7 +5,7 @@ use crate::lab::parse::translate_ron_errors::{Wording, same_name};
 use crate::lab::scenario::setting_path::TokenizedScenario;
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::scenario::{build_simulation, overrides};
-use crate::lab::session::scenario_variant::as_written;
+use crate::lab::session::same_targets::for_rerun;
 use crate::lab::{Scenario, Session};
 use crate::mechanisms::setting_id;
 use crate::protocols::mesh::renamed_fields;
@@ -47,12 +47,12 @@ impl Setting {
 
 impl Settings {
     pub fn of(session: &Session) -> Settings {
-        let scenario = Scenario { cell: None, expect: Vec::new(), ..as_written(session) };
+        let scenario = Scenario { cell: None, expect: Vec::new(), ..for_rerun(session) };
         let text = scenario.to_ron();
         let mut list = List { written: TokenizedScenario::new(&text), all: Vec::new() };
         list.add_scenario(&scenario, session.custom_protocol().is_some());
         let accepted = build_simulation::switches(&scenario);
-        for (switch, on) in session.scene().switches {
+        for (switch, on) in session.switches_of_branch() {
             if !accepted.contains(&switch) {
                 continue;
             }

@@ -4,7 +4,7 @@ use crate::faults::classes::partition::SPLIT;
 use crate::faults::{FAULTS, FaultSpec, Target};
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::switch_overrides::with_settings;
-use crate::lab::session::scenario_variant::as_written;
+use crate::lab::session::same_targets::for_rerun;
 use crate::lab::text::fault_descriptions::mark;
 use crate::lab::{Change, ComparisonRun, RunCommand, Scenario, Session, read_scenario};
 use crate::mechanisms::catalogue::{monitoring, overload};
@@ -24,7 +24,7 @@ fn default_scenarios() -> impl Iterator<Item = Scenario> {
 /// Checks that each listed name leads to its own value, and that this value changes nothing.
 fn check_round_trip(session: &Session) -> usize {
     let settings = Settings::of(session);
-    let written = as_written(session);
+    let written = for_rerun(session);
     for setting in &settings.all {
         let text = format!("{}={}", setting.name, setting.value);
         let mut same = with_settings(&written, &text).unwrap_or_else(|error| panic!("{error}"));
@@ -79,7 +79,7 @@ fn a_fault_is_changed_by_its_number_and_named_if_it_no_longer_fits() {
             FaultSpec::SendOmission { node: Target::Node(Address::Node(node)), rate: Rate::ALWAYS };
         session.apply(RunCommand::Inject { fault, heal_after: None });
     }
-    let written = as_written(&session);
+    let written = for_rerun(&session);
     let changed = with_settings(&written, "F2.rate=25%").expect("it has a rate");
     assert_eq!(changed.faults[0], written.faults[0]);
     assert_eq!(changed.faults[1].fault.to_string(), "n5 drops 25% of outgoing messages");
@@ -144,7 +144,7 @@ fn an_unused_mechanism_leaves_the_run_as_it_is() {
         }
         session.apply(RunCommand::Inject { fault, heal_after: None });
         session.advance_to(Instant(2_500_000), u64::MAX);
-        let written = as_written(&session);
+        let written = for_rerun(&session);
         for change in Change::all(&written, &session.scene().switches) {
             if missing_prerequisite(&change, &session).is_some() {
                 let other = change.start(&written, None, 1).expect("it applies");

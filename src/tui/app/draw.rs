@@ -374,6 +374,9 @@ fn leave_question(state: &State, action: Action) -> (&'static str, Vec<KeyHint>)
     let asks = match (state.place, state.app().unsaved_work()) {
         _ if state.show.is_some() && action == Action::Quit => "End the talk?",
         (_, Some(work)) if !state.has_unsaved_run() => return (work, vec![agree, cancel]),
+        _ if state.lab.as_ref().is_some_and(|lab| lab.is_only_earlier_unsaved()) => {
+            "The run from before the change isn't saved yet."
+        }
         (OpenScreen::Home, _) => "The open run isn't saved yet.",
         (OpenScreen::Lab, _) => "This run isn't saved yet.",
     };

@@ -86,6 +86,12 @@ pub(super) fn answer(state: &mut State, action: Action, key: Key) {
         if state.screen().is_some_and(Screen::is_dialog) {
             state.serve(vec![Request::Close]);
         }
+        if state.lab.as_deref().is_some_and(Lab::is_only_earlier_unsaved) {
+            while state.lab.as_deref().is_some_and(|lab| !lab.has_unsaved_actions()) {
+                state.lab = state.lab.as_deref_mut().and_then(Lab::take_earlier);
+            }
+            state.after_run_changed();
+        }
         super::update(state, Action::Share);
     }
 }

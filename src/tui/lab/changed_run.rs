@@ -5,9 +5,10 @@ use super::incident_player::SeekTarget;
 use crate::causes::RunVariant;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::script::validate;
-use crate::lab::session::scenario_variant::{as_written, retitled};
+use crate::lab::session::same_targets::for_rerun;
+use crate::lab::session::scenario_variant::retitled;
 use crate::lab::what_if::settings::{Settings, outage_time};
-use crate::lab::{Change, Scenario};
+use crate::lab::{Change, Scenario, Session};
 use crate::sim::Span;
 use crate::sim::kernel::director::{Clock, Director};
 use crate::sim::script::Sentence;
@@ -20,6 +21,8 @@ pub(super) struct Lineage {
     pub earlier: Option<Box<Lab>>,
     /// The scenario for a restart. The run's own has the user's earlier commands scheduled in it.
     scenario: Option<Box<Scenario>>,
+    /// Whether this run has been saved. That does not save the earlier one.
+    pub was_saved: bool,
 }
 
 /// Typed settings under their full names, with the old values and with the new.
@@ -66,7 +69,7 @@ impl Lab {
     pub(crate) fn changed_incident(&self, settings: &Settings, text: &str) -> Option<Lab> {
         let incident = self.incident.shown()?.incident;
         let change = Change::Setting(text.to_owned());
-        let session = change.start(&as_written(&self.session), None, self.session.seed())?;
+        let session = change.start(&for_rerun(&self.session), None, self.session.seed())?;
         let mut lab = Lab::new(session, self.name.clone());
         lab.show_as_incident(incident);
         let player = lab.incident.shown_mut()?;
@@ -79,6 +82,13 @@ impl Lab {
         player.typed_settings = Some(description);
         player.pending_seek = Some(SeekTarget::Opening);
         Some(lab)
+    }
+
+    /// Starts the run again with the best fix, and with the faults that came after its search too.
+    pub(crate) fn with_best_fix(&self) -> Option<(Session, &Change)> {
+        let fix = self.helps.as_ref()?.best.as_ref()?;
+        let run = &self.session;
+        Some((fix.start(&for_rerun(run), run.custom_protocol(), run.seed())?, fix))
     }
 
     /// Returns why the user cannot act on the other run yet.

@@ -3,7 +3,7 @@
 use super::Lab;
 use super::comparison_run::ComparisonView;
 use crate::causes::RunVariant;
-use crate::lab::assessment::{AssessedFault, Assessment};
+use crate::lab::assessment::Assessment;
 use crate::lab::following::Topic;
 use crate::lab::subject::Subject;
 use crate::lab::text::fault_descriptions::lasts;
@@ -36,6 +36,8 @@ pub(in crate::tui) struct Compared {
     pub own_names: Vec<String>,
     /// Whether the other run has been too slow to reach this one.
     pub is_catching_up: bool,
+    /// What the other run is made from, and the fault that it lacks.
+    source: Option<(RunVariant, Option<Fault>)>,
 }
 
 pub(super) fn variant_of(comparison: &'static Comparison) -> RunVariant {
@@ -51,16 +53,6 @@ fn until_repair(session: &Session, fault: &Fault) -> Session {
         then.seek(Seek::Time(fault.at.max(Instant(healed.0.saturating_sub(1)))));
     }
     then
-}
-
-fn shift(own: &AssessedFault, theirs: &AssessedFault) -> Option<Shift> {
-    if theirs.fault.at > own.fault.at {
-        Some(Shift::Later)
-    } else if theirs.targets.len() == own.targets.len() && theirs.targets != own.targets {
-        Some(Shift::OtherNodes)
-    } else {
-        None
-    }
 }
 
 impl Lab {
@@ -83,11 +75,11 @@ impl Lab {
         let subject = self.subject();
         let due = self.judging_time(&run, &subject, suggestion);
         let latest = run.faults.last().map(|fault| fault.fault.clone());
-        let removed = run
-            .faults
-            .iter()
-            .map(|fault| &fault.fault)
-            .find(|fault| matches!(variant, RunVariant::Without(id, _) if *id == fault.id));
+        let mut all = self.session.at_end().faults().into_iter().map(|(fault, _)| fault);
+        let removed =
+            all.find(|fault| matches!(variant, RunVariant::Without(id, _) if *id == fault.id));
+        let source = Some((variant.clone(), removed.clone()));
+        let removed = removed.as_ref().filter(|fault| fault.at <= run.now);
         let counted = if due.is_some() { removed.or(latest.as_ref()) } else { removed };
         self.compared = Compared {
             subject,
@@ -102,6 +94,7 @@ impl Lab {
                 RunVariant::Without(..) => None,
                 RunVariant::With(change) | RunVariant::Named(_, change) => Some(change.clone()),
             },
+            source,
             ..Compared::default()
         };
         if offered.is_some() {
@@ -113,6 +106,26 @@ impl Lab {
         }
         self.other = Some(Box::new(ComparisonView::of(twin, variant)));
         Some(())
+    }
+
+    /// Starts the other run again from the present branch, or closes a comparison that no longer
+    /// applies to it.
+    pub(super) fn restart_comparison(&mut self) {
+        let Some((variant, removed)) = self.compared.source.clone() else { return };
+        let faults = self.session.at_end().faults();
+        let applies = removed.is_none_or(|gone| faults.iter().any(|(fault, _)| *fault == gone));
+        match variant.begin(&self.session) {
+            Some(twin) if applies => {
+                self.other = Some(Box::new(ComparisonView::of(twin, &variant)));
+                self.compared.suggestion = None;
+                self.compared.due = None;
+                self.compared.contrast = None;
+                self.compared.since = self.compared.since.min(self.session.clock());
+            }
+            _ => {
+                self.close_comparison();
+            }
+        }
     }
 
     /// Returns when the two runs can be judged. A comparison that is opened before the story's end is
@@ -180,7 +193,8 @@ impl Lab {
     }
 
     fn contrast(&self) -> Option<Contrast> {
-        let other = &self.other.as_ref()?.twin.session;
+        let twin = &self.other.as_ref()?.twin;
+        let other = &twin.session;
         let runs = [Assessment::with_scene(&self.session, &self.scene), Assessment::of(other)];
         let own = runs[0].faults.last()?;
         let moment = self.deciding_moment(&runs[0], &own.fault);
@@ -191,11 +205,12 @@ impl Lab {
             _ => moment.counterpart(other, None),
         };
         let mut sides = [Side::of(&runs[0], moment), Side::of(&runs[1], reply)];
-        if self.compared.shares_fault
-            && let Some(theirs) = runs[1].faults.last()
-        {
-            sides[1].shift = shift(own, theirs);
-        }
+        let put_off = self.compared.suggestion.map(|offered| offered.start_of(own.fault.at));
+        sides[1].shift = if put_off > Some(own.fault.at) {
+            Some(Shift::Later(own.fault.id))
+        } else {
+            twin.retargeted(&self.session).map(|(fault, _)| Shift::OtherNodes(fault))
+        };
         Some(Contrast {
             sides,
             results: if self.compared.shares_fault {

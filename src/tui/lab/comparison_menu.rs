@@ -5,13 +5,14 @@ use super::comparison::variant_of;
 use crate::causes::RunVariant;
 use crate::lab::Change;
 use crate::lab::assessment::{AssessedFault, Assessment};
+use crate::lab::session::same_targets::for_rerun;
 use crate::lab::walkthrough::Measure;
 use crate::lab::what_if::relevance::{self, Prerequisite};
 use crate::lab::what_if::{numbers, settings::Settings};
 use crate::mechanisms::{SafetyRole, safety_role};
 use crate::sim::collections::Sort;
 
-/// The most faults whose defences and strengths are listed.
+/// The most faults whose strengths are listed.
 const FAULTS_MAX: usize = 3;
 
 /// The headings of the menu, in their order.
@@ -66,7 +67,7 @@ pub(crate) fn unfinished_setting(variant: &RunVariant) -> Option<&str> {
 /// Lists the active faults, newest first, or else the last one that was healed.
 fn faults_in_question<'a>(run: &'a Assessment<'_>) -> Vec<&'a AssessedFault> {
     let active = run.faults.iter().rev().filter(|fault| fault.healed.is_none());
-    let active: Vec<&AssessedFault> = active.take(FAULTS_MAX).collect();
+    let active: Vec<&AssessedFault> = active.collect();
     if active.is_empty() { run.faults.last().into_iter().collect() } else { active }
 }
 
@@ -74,8 +75,12 @@ impl Lab {
     /// Lists what the run can be compared with. A suggested comparison comes first.
     pub(crate) fn comparisons(&self) -> Vec<(Group, RunVariant)> {
         let run = Assessment::with_scene(&self.session, &self.scene);
-        let faults = faults_in_question(&run);
         let suggestion = self.suggested_comparison(&run);
+        // After a rewind to where no fault is active, the comparison is about those to come.
+        let end = self.session.at_end();
+        let has_active = run.faults.iter().any(|fault| fault.healed.is_none());
+        let run = if has_active || !self.session.in_past() { run } else { Assessment::of(&end) };
+        let faults = faults_in_question(&run);
         let mut rows = Vec::from_iter(suggestion.map(|own| (Group::WhatIf, variant_of(own))));
         if suggestion.is_none_or(|own| own.measure != Some(Measure::Alarm))
             && let Some(change) = faults
@@ -86,33 +91,30 @@ impl Lab {
             rows.push((Group::Defences, RunVariant::Named(name, change)));
         }
         let settings = Settings::of(&self.session);
-        for number in numbers::main(&self.session, &faults) {
+        for number in numbers::main(&self.session, &faults[..faults.len().min(FAULTS_MAX)]) {
             // A fault from a script's line has no settings.
             let Some(present) = settings.named(&number.path) else { continue };
             let name = format!("with another {} (now {})", number.title, present.shown());
             let change = Change::Setting(format!("{}=", number.path));
             rows.push((Group::Numbers, RunVariant::Named(name, change)));
         }
+        let written = for_rerun(&end);
+        let is_defence = |change: &Change| relevance::is_defence(change, &faults, &run, &written);
         for variant in RunVariant::all(&self.session, &self.asked) {
             if suggestion.is_none_or(|own| variant != RunVariant::With(own.change())) {
-                rows.push(self.place_comparison(variant, &faults));
+                rows.push(self.place_comparison(variant, is_defence));
             }
         }
-        // A defence that the run lacks is more telling than the removal of one that it has.
-        rows.order_by_key(|(group, variant)| {
-            let removes = matches!(variant, RunVariant::With(change) if !change.adds());
-            (*group, *group == Group::Defences && removes)
-        });
+        rows.order_by_key(|(group, _)| *group);
         rows
     }
 
     fn place_comparison(
         &self,
         variant: RunVariant,
-        faults: &[&AssessedFault],
+        is_defence: impl Fn(&Change) -> bool,
     ) -> (Group, RunVariant) {
         let RunVariant::With(change) = &variant else { return (Group::of(&variant), variant) };
-        let scenario = self.session.scenario();
         if matches!(change, Change::Setting(text) if self.asked.contains(text)) {
             return (Group::WhatIf, variant);
         }
@@ -125,8 +127,7 @@ impl Lab {
             let name = format!("{variant} (needs {needs})");
             return (Group::Unused, RunVariant::Named(name, change.clone()));
         }
-        let is_defence = faults.iter().any(|fault| relevance::is_defence(change, fault, scenario));
-        let group = if is_defence { Group::Defences } else { Group::of(&variant) };
+        let group = if is_defence(change) { Group::Defences } else { Group::of(&variant) };
         // One lucky run would otherwise recommend it.
         if let Change::Switch { switch, on: true } = change
             && let SafetyRole::Weakens(_) = safety_role(switch)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Lab, new_branch_message};
 use crate::faults::classes::partition::SPLIT;
-use crate::faults::{Class, FaultSpec, Target, TargetKind, Variant};
+use crate::faults::{self, Class, FaultSpec, Target, TargetKind, Variant};
 use crate::lab::{Fault, FaultStatus, RunCommand};
 use crate::sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
 use crate::sim::{Address, Domain, EventKind, NodeSnapshot, ProcessState, Span};
@@ -153,7 +153,14 @@ impl Lab {
             }
         }
         if let Some(reason) = self.session.refusal(&fault) {
-            return self.restart_crashed(&fault).or(Some(reason));
+            let restarted = self.restart_crashed(&fault);
+            return restarted.or_else(|| self.restart_advice(&fault)).or(Some(reason));
+        }
+        if let Some(other) = &self.other
+            && scenario.services().is_none()
+            && let Err(wrong) = faults::check(&fault, other.twin.session.scenario().nodes)
+        {
+            return Some(format!("The other run cannot have this fault: {}.", wrong.message));
         }
         let whole_cluster = match fault {
             FaultSpec::Correlated { domain, .. } if scenario.is_one(domain) => Some(match domain {

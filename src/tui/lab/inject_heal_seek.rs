@@ -6,6 +6,7 @@
 
 use super::Lab;
 use crate::faults::{FaultSpec, Target};
+use crate::lab::assessment::FaultEffect;
 use crate::lab::{Fault, FaultStatus, Kind, RunCommand, Seek, Session};
 use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, ProcessState, Span};
 use crate::tui::views::view_inputs::Selection;
@@ -43,6 +44,11 @@ impl Lab {
         let from = self.session.next_record();
         let in_past = self.session.in_past();
         let saved = in_past.then(|| self.saved_commands());
+        // The other run has this branch's later commands in its schedule, and its own leader may be
+        // in another failure domain.
+        let last = self.session.commands().last();
+        let outdates_other = last.is_some_and(|(at, _)| *at > self.session.clock())
+            || matches!(command, RunCommand::Inject { fault: FaultSpec::Correlated { .. }, .. });
         if let Some(other) = &mut self.other {
             other.apply(&self.session, command.clone());
         }
@@ -52,6 +58,9 @@ impl Lab {
             None => {
                 self.session.apply(command);
             }
+        }
+        if outdates_other {
+            self.restart_comparison();
         }
         if !is_preparation {
             self.play_command();
@@ -162,6 +171,20 @@ impl Lab {
         Some(format!("{node} restarts with {} disk.", if is_wiped { "an empty" } else { "its" }))
     }
 
+    /// Says how to restart a node that is kept down by more than its own crash.
+    pub(super) fn restart_advice(&self, fault: &FaultSpec) -> Option<String> {
+        let FaultSpec::CrashRecovery { node: Target::Node(node), .. } = *fault else { return None };
+        let (cause, _) = self.faults.iter().rfind(|(cause, status)| {
+            let spec = cause.spec.inner();
+            let crashes = FaultEffect::from_fault(spec) == FaultEffect::NodesDown
+                || matches!(spec, FaultSpec::FullDisk { .. });
+            crashes && *status != FaultStatus::Healed && self.is_fault_on(cause, node)
+        })?;
+        let id = cause.id;
+        let advice = format!("{node} is down because of {id}. To restart it, heal {id} with 0.");
+        self.is_down(node).then_some(advice)
+    }
+
     fn heal_faults(&mut self, ids: &[FaultId]) -> Option<String> {
         let mut branched = None;
         for id in ids {
@@ -243,6 +266,7 @@ impl Lab {
         let saved = self.saved_commands();
         self.session.switch_branch(place);
         self.keep_only_shared(&saved);
+        self.restart_comparison();
         self.event = None;
         self.chains.clear();
         (self.inquiry, self.helps) = (None, None);

@@ -20,11 +20,13 @@ impl Lab {
         self.guide.is_none() && (count > self.kept || has_delivered)
     }
 
+    /// Returns whether this run is saved, but one that it has replaced is not.
+    pub(in crate::tui) fn is_only_earlier_unsaved(&self) -> bool {
+        self.lineage.was_saved && !self.has_unsaved_actions() && self.is_unsaved()
+    }
+
     pub(in crate::tui) fn mark_saved(&mut self) {
-        // The changed run has the earlier one's commands.
-        if let Some(earlier) = &mut self.lineage.earlier {
-            earlier.mark_saved();
-        }
+        self.lineage.was_saved = true;
         (self.kept, self.kept_moves) =
             (self.session.commands().len(), self.session.frontier().moves);
     }

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::lab::text::fault_descriptions;
 use crate::lab::text::trace_record::{Tense, sentence};
-use crate::lab::{ComparisonRun, Incident, Session};
+use crate::lab::{ComparisonRun, Incident, Names, Session};
 use crate::sim::Instant;
 use crate::sim::{EventId, Span};
 use crate::tui::views::sequence_diagram;
@@ -86,6 +86,11 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
     };
     let [here, there] = parting.records;
     let then = match (say(run.session, here), say(&comparison.session, there)) {
+        _ if let Some((fault, nodes)) = comparison.retargeted(run.session) => {
+            let nodes = fault_descriptions::names(&nodes, 4);
+            let nodes = Names::of(comparison.session.scenario()).tell(&nodes);
+            format!("In the other run, {fault} hits {nodes}.")
+        }
         (Some(here), Some(there)) if here == there => {
             format!("In both, {here}, but the details differ.")
         }

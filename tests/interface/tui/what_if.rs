@@ -263,7 +263,7 @@ fn the_menu_begins_with_the_defences_and_numbers_and_ends_with_what_is_unused() 
         ("steady", "5 5", &["deep health check", "loss rate for F1", "election timeout"][..]),
         ("steady", "right right 5 5", &["deep health check"]),
         ("pbft-steady", "5 5", &["deep health check", "view timeout", "number of nodes"]),
-        ("steady", "6 m", &["checksum on", "disk scrubbing on"]),
+        ("steady", "6 k", &["checksum on", "disk scrubbing on"]),
         ("quorum-store-steady", "8 s", &["sloppy quorum on", "read quorum (now a majority)"]),
         ("two-phase-commit-steady", "1", &["three-phase commit", "vote timeout"]),
         ("phi-accrual-steady", "4 4", &["delay for F1 (now", "phi threshold (now 8"]),
@@ -281,7 +281,7 @@ fn the_menu_begins_with_the_defences_and_numbers_and_ends_with_what_is_unused() 
             .collect();
         assert!(places.is_sorted() && places[0].is_some(), "{name} {keys}: {rows:#?}");
         shows(&mut state, first.iter().copied());
-        if name != "mesh-steady" && keys != "6 m" {
+        if name != "mesh-steady" && keys != "6 k" {
             assert!(rows.last().is_some_and(|row| row.contains("(needs ")), "{rows:#?}");
             assert!(play(&mut state, "end").contains("UNUSED"));
         }

@@ -273,7 +273,7 @@ pub(crate) fn jump_to_steepest_rise(state: &mut State, action: Action) -> bool {
 /// Restarts the current run with the most effective fix applied.
 pub(crate) fn rerun_with_fix(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
-    let Some((session, change)) = lab.helps.as_ref().and_then(RemedySearch::open) else {
+    let Some((session, change)) = lab.with_best_fix() else {
         return state.say("no fix is known for this failure");
     };
     let (name, change) = (lab.name.clone(), change.to_string());

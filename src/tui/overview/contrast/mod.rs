@@ -10,9 +10,11 @@ use super::illustration::Illustration;
 use super::side_by_side::{self, Lane, put_fitting};
 use super::summary::RunSummary;
 use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_notice, lane_chart};
+use crate::lab::Names;
 use crate::lab::assessment::{Assessment, State};
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::walkthrough::{Moment, Outcome, Verdict, wording};
+use crate::sim::FaultId;
 use crate::tui::views::view_inputs::{Hit, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::cells;
@@ -41,12 +43,12 @@ pub(crate) struct Side {
     pub shift: Option<Shift>,
 }
 
-/// How the fault differs from that of the first run.
+/// How a fault differs from that of the first run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Shift {
-    OtherNodes,
+    OtherNodes(FaultId),
     /// It has been put off until the cluster has started.
-    Later,
+    Later(FaultId),
 }
 
 fn achievement(run: &Assessment<'_>) -> Option<&'static str> {
@@ -105,21 +107,30 @@ impl Side {
         put_fitting(&mut canvas, (area.x, rows.top(1).y), [name], StyleRole::Title);
         let mut room = rows.top(CAPTION_ROWS);
         let caption = self.caption(summary);
-        if let Some(fault) = summary.assessment.faults.last()
-            && let Some(shift) = self.shift
-            && wrapped(&caption, area.width.into()).len() < usize::from(CAPTION_ROWS)
+        if let Some(shift @ (Shift::OtherNodes(id) | Shift::Later(id))) = self.shift
+            && let Some(fault) = summary.assessment.faults.iter().find(|own| own.fault.id == id)
         {
-            let hit = format!("{} hits {}", fault.fault.id, names(&fault.targets, 3));
+            let hit = format!("{id} hits {}", names(&fault.targets, 4));
+            let hit = Names::of(summary.moment.session.scenario()).tell(&hit);
             let time = summary.when(fault.onset);
             let forms = match shift {
-                Shift::OtherNodes => vec![format!("Here, {hit}.")],
-                Shift::Later => vec![
+                Shift::OtherNodes(_) => {
+                    vec![format!("Here, {hit}."), format!("Here, {id} hits other nodes.")]
+                }
+                Shift::Later(_) => vec![
                     format!("Its first election is later, so {hit} at {time}."),
                     format!("Slower start: {hit} at {time}."),
                 ],
             };
             put_fitting(&mut canvas, (room.x, room.y), forms, StyleRole::Active);
-            room = Rect { y: room.y + 1, height: room.height - 1, ..room };
+            let needs_all_rows =
+                wrapped(&caption, area.width.into()).len() >= usize::from(CAPTION_ROWS);
+            room.y += 1;
+            if needs_all_rows {
+                rows.top(1);
+            } else {
+                room.height -= 1;
+            }
         }
         canvas.paragraph(room, StyleRole::Text, &caption);
         let (style, totals) = side_by_side::request_totals(summary);

@@ -1,5 +1,6 @@
 //! Reads the headline, the explanation and a comparison off the screen, and holds them to each other.
 
+mod changed_runs;
 mod comparisons;
 mod explanations;
 
