@@ -136,6 +136,8 @@ fn switch_helps(switch: &str, on: bool, fault: &AssessedFault, run: &Assessment<
     let is_down = Faulty::Down.is_due_to(fault);
     let loses_leader = on_leader && (is_down || is_late || fault.is_partition());
     let scene = run.session.scene();
+    let down = scene.nodes.iter().filter(|node| node.life == ProcessState::Down).count();
+    let spare = Faulty::Down.tolerated(run.session.scenario());
     let is_on = |switch| scene.switches.contains(&(switch, true));
     match (switch, on) {
         ("staged_rollout", true) => matches!(spec, F::Config { .. }),
@@ -161,10 +163,7 @@ fn switch_helps(switch: &str, on: bool, fault: &AssessedFault, run: &Assessment<
             loses_leader && !is_down || effect == E::WrongClock
         }
         ("cooperative" | "copy_first" | "catch_up", true) => loses_leader,
-        ("sloppy", true) => {
-            let down = scene.nodes.iter().filter(|node| node.life == ProcessState::Down).count();
-            fault.is_partition() || is_down && down > Faulty::Down.tolerated(run.session.scenario())
-        }
+        ("sloppy", true) => fault.is_partition() || is_down && down > spare,
         ("sloppy", false) | ("reconnect", true) => fault.is_partition(),
         ("reconciliation" | "read_repair" | "anti_entropy", true) => {
             is_lossy || matches!(spec, F::CrashRecovery { .. })
@@ -176,13 +175,7 @@ fn switch_helps(switch: &str, on: bool, fault: &AssessedFault, run: &Assessment<
         ("monotonic_clock", true) => matches!(spec, F::ClockStep { .. }),
         ("ask_first", true) => effect == E::WrongClock,
         // It only turns a stall into a failover.
-        ("disk_watchdog", true) => {
-            let stalls = match spec {
-                F::SlowDisk { by, .. } => *by >= PATIENCE,
-                _ => matches!(spec, F::FrozenDisk { .. }),
-            };
-            stalls && on_leader && Faulty::Down.tolerated(run.session.scenario()) > 0
-        }
+        ("disk_watchdog", true) => stalls_disk(spec) && on_leader && spare > 0,
         ("sync_first", true) => matches!(
             spec,
             F::CrashRecovery { disk: CrashDurability::UnsyncedLost, .. }
@@ -198,6 +191,13 @@ fn switch_helps(switch: &str, on: bool, fault: &AssessedFault, run: &Assessment<
         ("load_shedding" | "bulkhead" | "deadlines", true) => effect == E::ExtraLoad,
         ("retry_budget" | "backoff", true) => effect == E::ExtraLoad && is_on("retry"),
         _ => false,
+    }
+}
+
+fn stalls_disk(fault: &FaultSpec) -> bool {
+    match fault {
+        FaultSpec::SlowDisk { by, .. } => *by >= PATIENCE,
+        _ => matches!(fault, FaultSpec::FrozenDisk { .. }),
     }
 }
 

@@ -156,11 +156,8 @@ impl Lab {
             let restarted = self.restart_crashed(&fault);
             return restarted.or_else(|| self.restart_advice(&fault)).or(Some(reason));
         }
-        if let Some(other) = &self.other
-            && scenario.services().is_none()
-            && let Err(wrong) = faults::check(&fault, other.twin.session.scenario().nodes)
-        {
-            return Some(format!("The other run cannot have this fault: {}.", wrong.message));
+        if let Some(reason) = self.refusal_in_other_run(&fault) {
+            return Some(reason);
         }
         let whole_cluster = match fault {
             FaultSpec::Correlated { domain, .. } if scenario.is_one(domain) => Some(match domain {
@@ -197,6 +194,16 @@ impl Lab {
             .or_else(down)
             .or(limited)
             .or(whole_cluster)
+    }
+
+    /// Returns why the other run cannot have a fault, such as one on a missing node.
+    fn refusal_in_other_run(&self, fault: &FaultSpec) -> Option<String> {
+        let other = self.other.as_ref()?.twin.session.scenario();
+        if other.services().is_some() {
+            return None;
+        }
+        let wrong = faults::check(fault, other.nodes).err()?;
+        Some(format!("The other run cannot have this fault: {}.", wrong.message))
     }
 
     /// Returns whether the nodes have unlimited capacity. A load spike has no effect on such nodes,

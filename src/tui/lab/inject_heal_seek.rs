@@ -8,6 +8,7 @@ use super::Lab;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::assessment::FaultEffect;
 use crate::lab::{Fault, FaultStatus, Kind, RunCommand, Seek, Session};
+use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, ProcessState, Span};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
@@ -174,15 +175,20 @@ impl Lab {
     /// Says how to restart a node that is kept down by more than its own crash.
     pub(super) fn restart_advice(&self, fault: &FaultSpec) -> Option<String> {
         let FaultSpec::CrashRecovery { node: Target::Node(node), .. } = *fault else { return None };
-        let (cause, _) = self.faults.iter().rfind(|(cause, status)| {
+        let mut causes = Vec::new();
+        for (cause, status) in &self.faults {
             let spec = cause.spec.inner();
             let crashes = FaultEffect::from_fault(spec) == FaultEffect::NodesDown
                 || matches!(spec, FaultSpec::FullDisk { .. });
-            crashes && *status != FaultStatus::Healed && self.is_fault_on(cause, node)
-        })?;
-        let id = cause.id;
-        let advice = format!("{node} is down because of {id}. To restart it, heal {id} with 0.");
-        self.is_down(node).then_some(advice)
+            if crashes && *status != FaultStatus::Healed && self.is_fault_on(cause, node) {
+                causes.push(cause.id);
+            }
+        }
+        if causes.is_empty() || !self.is_down(node) {
+            return None;
+        }
+        let ids = join_with_and(&causes, "and");
+        Some(format!("{node} is down because of {ids}. To restart it, heal {ids} with 0."))
     }
 
     fn heal_faults(&mut self, ids: &[FaultId]) -> Option<String> {

@@ -374,7 +374,7 @@ fn a_node_is_not_restarted_while_its_zone_is_down() {
     let mut state = open("", "enter space d");
     play(&mut state, "left 1 7 7");
     press(&mut state, "2 w");
-    shows(&mut state, ["has already crashed"]);
+    shows(&mut state, ["heal F1 and F2 with 0"]);
     assert_eq!(state.lab.as_ref().map(|it| it.session().commands().len()), Some(2));
 }
 
