@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use crate::sim::collections::Sort;
-use crate::sim::{Instant, Sim, TimedInput, TraceSink};
+use crate::sim::{Input, Instant, Sim, TimedInput, TraceSink};
 
 /// A point in a run, counted in steps. A step is one event or one input.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -103,6 +103,16 @@ impl Driver {
 
     /// Takes the next step if it is due by `until`. Returns whether it did.
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
+        self.step_with(until, sink, |_, _| {})
+    }
+
+    /// Does the same. If the step is an input, shows it to `before_input` first.
+    pub(crate) fn step_with(
+        &mut self,
+        until: Instant,
+        sink: &mut TraceSink,
+        before_input: impl FnOnce(&Driver, &Input),
+    ) -> bool {
         loop {
             let event = self.world.next_at();
             let input = self.scheduled_inputs.get(self.applied);
@@ -113,6 +123,7 @@ impl Driver {
                 // An input scheduled while the run was paused may have a time slightly in the past.
                 // Apply such an input at the current time, so that time never goes backwards.
                 let at = timed_input.at.max(self.world.now());
+                before_input(self, &timed_input.input);
                 self.world.apply(at, &timed_input.input, sink);
                 self.applied += 1;
                 self.steps += 1;

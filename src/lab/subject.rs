@@ -22,6 +22,8 @@ pub(crate) struct Subject {
     /// The one violation or error that the headline names. An outage has none, since it consists of
     /// many requests.
     pub finding: Option<Finding>,
+    /// Whether a rerun without the story's fault has had the same failures.
+    pub is_cleared: bool,
 }
 
 impl Subject {
@@ -32,9 +34,9 @@ impl Subject {
         told: Option<&Walkthrough>,
         shown: Option<Topic>,
     ) -> Subject {
-        let mut subject = Subject { story: told.cloned(), finding: None };
+        let mut subject = Subject { story: told.cloned(), ..Subject::default() };
         if let Some(story) = &mut subject.story {
-            story.events.retain(|event| event.record < run.session.next_record());
+            story.events.retain(|event| event.record() < run.session.next_record());
         }
         let kind = subject.violation(run).or_else(|| state_finding(run));
         subject.finding = kind.map(|first| subject.closest(run.session, first, shown));

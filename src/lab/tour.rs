@@ -22,7 +22,7 @@ const SWITCH_LEAD: Span = Span(1);
 #[serde(deny_unknown_fields)]
 pub(crate) struct Tour {
     protocol: String,
-    /// The id of the property that a verdict names.
+    /// The id of the property that a verdict names, unless the fault threatens another sooner.
     pub guarantee: String,
     /// What the protocol depends on. A verdict names the first assumption that a fault breaks.
     pub assumes: Vec<Assumed>,

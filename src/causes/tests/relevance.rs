@@ -12,7 +12,7 @@ use crate::oracles::Signal;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::errors::false_suspicion;
 use crate::oracles::failures::no_lost_update;
-use crate::sim::{Address, EventKind, FaultId, Instant, Op, Outcome, ProtocolEvent, Reaction};
+use crate::sim::{EventKind, FaultId, Instant, Op, Outcome, ProtocolEvent, Reaction};
 
 #[test]
 #[ignore = "slow"]
@@ -212,7 +212,7 @@ fn a_failure_detector_is_not_blamed_for_slow_requests() {
 }
 
 #[test]
-fn a_false_suspicion_that_has_ended_leaves_no_failure_lane() {
+fn a_lasting_false_suspicion_stays_in_the_lanes_after_it_has_ended() {
     let case = Case(
         r#"protocol: PhiAccrual(monotonic_clock: false), nodes: 4, workload: Silent,
             bounds: (progress_within: "2s"), until: "15s""#,
@@ -223,21 +223,21 @@ fn a_false_suspicion_that_has_ended_leaves_no_failure_lane() {
         let run = Assessment::of(&session);
         assert!(run.all_findings().any(|found| found.property == false_suspicion::KIND.property));
         assert!(session.silent_stalls().next().is_some());
-        assert_eq!((run.grade(), run.failure_lanes().len()), (Grade::Ok, 0));
+        let lanes = run.failure_lanes();
+        assert!(matches!(&lanes[..], [lane] if lane.what.is_over), "{lanes:?}");
+        // The property only asks that false suspicions end.
+        assert_eq!(run.grade(), Grade::Ok);
     }
 }
 
 #[test]
-fn a_forgery_that_signatures_prevent_activates_its_fault() {
+fn a_forgery_that_signatures_prevent_leaves_its_fault_latent() {
     let cluster = r#"protocol: Generals(depth: 1, signatures: true), nodes: 4, until: "1s""#;
-    let to_all = Case(cluster, &[r#"at: "0s", fault: Lie(nodes: Node("n2"), kind: Value)"#]);
-    let session = to_all.run(1, None);
-    let first = session.activation_of(FaultId(1)).and_then(|id| session.record(id));
-    assert_eq!(first.and_then(|record| record.who), Some(Address::Node(2)));
-    // A lieutenant relays nothing to the commander.
-    let to_commander =
-        Case(cluster, &[r#"at: "0s", fault: Lie(nodes: Node("n2"), kind: Value, to: Node("n1"))"#]);
-    assert_eq!(to_commander.run(1, None).activation_of(FaultId(1)), None);
+    let relay = Case(cluster, &[r#"at: "0s", fault: Lie(nodes: Node("n2"), kind: Value)"#]);
+    assert_eq!(relay.run(1, None).activation_of(FaultId(1)), None);
+    // The commander signs its own orders, and so can alter them.
+    let order = Case(cluster, &[r#"at: "0s", fault: Lie(nodes: Node("n1"), kind: Value)"#]);
+    assert!(order.run(1, None).activation_of(FaultId(1)).is_some());
 }
 
 #[test]

@@ -4,7 +4,7 @@ use crate::faults::{Change, Cut, Effect, FaultSpec};
 use crate::sim::script::Sentence;
 use crate::sim::{Content, CrashDurability};
 
-/// What an activated fault does to the system's state.
+/// What a fault does to the system's state once it acts. By itself, this says nothing about a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FaultEffect {
     NodesDown,
@@ -52,7 +52,9 @@ impl FaultEffect {
             F::CrashStop { .. } | F::CrashRecovery { .. } | F::Kill { .. } => {
                 FaultEffect::NodesDown
             }
-            F::Config { change: Change::BadVersion, .. } => FaultEffect::NodesDown,
+            F::Config { change: Change::BadVersion, .. } | F::FullDisk { .. } => {
+                FaultEffect::NodesDown
+            }
             F::Pause { .. } => FaultEffect::Paused,
             F::SendOmission { .. } | F::ChannelOmission { .. } | F::Withhold { .. } => {
                 FaultEffect::LostOutbound
@@ -66,9 +68,7 @@ impl FaultEffect {
             }
             F::Slow { .. } | F::SlowLink { .. } => FaultEffect::DelayedMessages,
             F::ClockStep { .. } | F::ClockDrift { .. } => FaultEffect::WrongClock,
-            F::SlowDisk { .. } | F::FrozenDisk { .. } | F::FullDisk { .. } => {
-                FaultEffect::PendingWrites
-            }
+            F::SlowDisk { .. } | F::FrozenDisk { .. } => FaultEffect::PendingWrites,
             F::ForgetfulDisk { .. } | F::EarlyAnswer { .. } => FaultEffect::UnsyncedWrites,
             F::Gray { delay: None, .. } | F::GrayLink { .. } | F::Errors { .. } => {
                 FaultEffect::DroppedRequests

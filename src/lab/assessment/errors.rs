@@ -4,9 +4,7 @@ use std::cmp::Reverse;
 
 use super::findings::Episode;
 use super::properties::{self, SERIOUS};
-use super::{
-    AssessedFault, Assessment, Failure, FailureKind, FaultEffect, Leadership, Requests, Scope, Sign,
-};
+use super::{AssessedFault, Assessment, Evidence, Failure, FaultEffect, Leadership, Scope, Sign};
 use crate::faults::{Effect, FaultSpec};
 use crate::lab::FaultStatus;
 use crate::oracles::errors::{false_suspicion, lagging_replica, membership_accuracy};
@@ -25,22 +23,16 @@ pub(crate) struct Error<'a> {
 pub(crate) enum ErrorKind<'a> {
     /// An oracle found it. This is the most telling finding of its property.
     Found { finding: &'a Finding, ended: Option<Instant> },
-    /// Nodes are down.
+    /// Nodes are down, as the records of their crashes show.
     Outage(Outage),
-    /// A node has a long queue.
+    /// A node has a long queue now.
     Backlog { node: Address, queued: usize },
     /// These nodes restarted with empty disks.
-    LostState(Vec<Address>),
+    LostState(Vec<Address>, Evidence),
     /// The immediate effect of the fault on these nodes, such as lost messages.
-    Direct(FaultEffect, Vec<Address>),
-    /// These nodes would alter messages, but cannot sign them.
-    AttemptedForgery(Vec<Address>),
-    /// The period's fault has had no effect, but an earlier one has.
-    FromEarlierFault,
-    /// No injected fault has had an effect, and requests were late or lost.
-    Background,
-    /// No injected fault has had an effect, and the only harm is rejected requests.
-    Contention,
+    Direct(FaultEffect, Vec<Address>, Evidence),
+    /// There is a failure, but the run shows no error that has led to it.
+    Unidentified,
 }
 
 /// What it means for the protocol that certain nodes are down.
@@ -76,32 +68,30 @@ impl<'a> Error<'a> {
 pub(super) fn list<'a>(
     run: &Assessment<'a>,
     scope: Scope<'_>,
-    requests: &Requests,
     failures: &[Failure<'a>],
 ) -> Vec<Error<'a>> {
     let violation = failures.iter().filter_map(Failure::violation).find(|it| it.is_safety());
-    let fault = scope.fault.filter(|fault| fault.activated.is_some());
+    // What an earlier fault goes on doing does not end with a later fault that is latent or healed.
+    let acts = |fault: &&AssessedFault| fault.activated.is_some();
+    let mut faults = run.faults.iter().filter(acts);
+    let fault = match scope.fault.filter(acts) {
+        Some(own) if own.healed.is_none() => Some(own),
+        own => faults.rfind(|fault| fault.healed.is_none()).or(own),
+    };
     let longest_queue = run.cluster.backlogs.first();
     let backlog = longest_queue.map(|&(node, queued)| ErrorKind::Backlog { node, queued });
     let mut errors = found(run, scope, violation.is_some());
     errors.extend(backlog.map(|kind| Error { kind, is_over: false }));
     let outage = present_outage(run);
-    let direct = fault.map(|fault| direct(run, fault));
+    let direct = fault.and_then(|fault| direct(run, fault));
     let is_outage = |error: &Error<'_>| matches!(error.kind, ErrorKind::Outage(_));
     errors.extend(direct.filter(|it| outage.is_none() || !is_outage(it)));
     errors.extend(outage.map(|outage| Error { kind: ErrorKind::Outage(outage), is_over: false }));
     errors.extend(lost_state(run, fault, violation));
     errors.order_by_key(|error| Reverse(weight(error, fault, violation.is_some())));
     if errors.is_empty() && !failures.is_empty() {
-        let counts = requests.counts;
-        let only_rejections = counts.slow + counts.unanswered() == 0
-            && matches!(failures, [Failure { kind: FailureKind::Failed, .. }]);
-        let kind = match run.faults.iter().any(|fault| fault.activated.is_some()) {
-            true => ErrorKind::FromEarlierFault,
-            false if only_rejections => ErrorKind::Contention,
-            false => ErrorKind::Background,
-        };
-        errors.push(Error { kind, is_over: failures.iter().all(|failure| failure.is_over) });
+        let is_over = failures.iter().all(|failure| failure.is_over);
+        errors.push(Error { kind: ErrorKind::Unidentified, is_over });
     }
     errors
 }
@@ -113,7 +103,7 @@ fn weight(error: &Error<'_>, fault: Option<&AssessedFault>, has_violation: bool)
     let is_load = fault.is_some_and(|fault| fault.effect == FaultEffect::ExtraLoad);
     match &error.kind {
         // Later errors only follow from the data loss, and vary with timing.
-        ErrorKind::LostState(_) if has_violation => 12,
+        ErrorKind::LostState(..) if has_violation => 12,
         ErrorKind::Found { finding, .. } if finding.grade == Severity::Breach && !error.is_over => {
             11
         }
@@ -128,7 +118,7 @@ fn weight(error: &Error<'_>, fault: Option<&AssessedFault>, has_violation: bool)
         }
         ErrorKind::Outage(Outage::Coordinator(_) | Outage::Required(_)) if !error.is_over => 7,
         ErrorKind::Backlog { .. } => 5,
-        ErrorKind::LostState(_) => 4,
+        ErrorKind::LostState(..) => 4,
         ErrorKind::Found { .. } => u8::from(!error.is_over) * 3,
         _ if error.is_over => 2,
         _ => 4,
@@ -194,25 +184,18 @@ fn present_outage(run: &Assessment<'_>) -> Option<Outage> {
     (voting.is_lost() && voting.spare() > 0).then_some(Outage::QuorumLost)
 }
 
-pub(super) fn direct<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Error<'a> {
-    let is_healed = fault.stage == FaultStatus::Healed;
-    if fault.is_thwarted {
-        return Error {
-            kind: ErrorKind::AttemptedForgery(fault.targets.clone()),
-            is_over: is_healed,
-        };
-    }
+/// Returns the immediate effect of a fault, if the run shows it.
+pub(super) fn direct<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Option<Error<'a>> {
+    let evidence = Evidence::of_effect(run.session, fault)?;
     if fault.effect != FaultEffect::NodesDown {
-        return Error {
-            kind: ErrorKind::Direct(fault.effect, fault.origins(run.session)),
-            is_over: is_healed,
-        };
+        let kind = ErrorKind::Direct(fault.effect, fault.origins(run.session), evidence);
+        return Some(Error { kind, is_over: fault.stage == FaultStatus::Healed });
     }
     let mut down = fault.targets.clone();
     down.retain(|node| run.cluster.crashed.contains(node));
-    let is_over = is_healed || down.is_empty();
+    let is_over = down.is_empty();
     let nodes = if is_over { fault.targets.clone() } else { down };
-    Error { kind: ErrorKind::Outage(outage(run, fault, nodes)), is_over }
+    Some(Error { kind: ErrorKind::Outage(outage(run, fault, nodes)), is_over })
 }
 
 /// Classifies the loss of `nodes` through `fault`.
@@ -263,6 +246,10 @@ fn lost_state<'a>(
         FaultSpec::CrashRecovery { disk, .. } => disk == CrashDurability::Wiped,
         _ => false,
     };
+    if !is_wiped {
+        return None;
+    }
+    let evidence = Evidence::of_effect(run.session, fault)?;
     let is_lagging = |it: &Finding| properties::is(it, &[&lagging_replica::KIND]);
     let is_lacking = run.session.panel().active_findings().any(is_lagging);
     // Only some protocols have an oracle that shows when a replica has caught up.
@@ -270,6 +257,6 @@ fn lost_state<'a>(
         && violation.is_none()
         && fault.targets.iter().all(|node| !run.cluster.crashed.contains(node))
         && run.findings.since(fault.began()).any(|it| is_lagging(it.finding));
-    is_wiped
-        .then(|| Error { kind: ErrorKind::LostState(fault.targets.clone()), is_over: is_repaired })
+    let kind = ErrorKind::LostState(fault.targets.clone(), evidence);
+    Some(Error { kind, is_over: is_repaired })
 }

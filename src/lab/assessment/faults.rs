@@ -22,10 +22,8 @@ pub(crate) struct AssessedFault {
     pub onset: Instant,
     /// Whether it is still waiting for that trigger.
     pub is_armed: bool,
-    /// The first event that the fault affected, and its time.
+    /// The record at which the run began to differ from that without the fault, and its time.
     pub activated: Option<(EventId, Instant)>,
-    /// Whether all that it has done is to try forgeries which signatures have prevented.
-    pub is_thwarted: bool,
     pub healed: Option<Instant>,
     /// The first notice of each kind, oldest first. None is by a faulty node.
     pub notices: Vec<Noticed>,
@@ -40,9 +38,8 @@ impl AssessedFault {
     pub(super) fn all(session: &Session) -> Vec<AssessedFault> {
         let assess = |(fault, stage): (Fault, FaultStatus)| {
             let history = session.fault_history(fault.id);
-            let effect = FaultEffect::from_fault(&fault.spec);
             AssessedFault {
-                effect,
+                effect: FaultEffect::from_fault(&fault.spec),
                 has_hit_leader: history
                     .targets
                     .iter()
@@ -54,10 +51,6 @@ impl AssessedFault {
                     && stage != FaultStatus::Healed
                     && matches!(fault.spec, FaultSpec::After { .. }),
                 activated: history.activated,
-                // An altered message cites its fault.
-                is_thwarted: effect == FaultEffect::FalseMessages
-                    && history.activated.is_some()
-                    && !session.is_cited(fault.id),
                 healed: history.healed.map(|(_, at)| at),
                 notices: history.notices,
                 failover: history.failover.map(|(_, at, leader)| (at, leader)),

@@ -7,14 +7,13 @@ use std::mem::discriminant;
 
 use super::findings::Episode;
 use super::{
-    AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Outage, errors,
-    failures, properties,
+    AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, Outage, errors, failures,
+    properties,
 };
 use crate::lab::service_levels::RequestGroup;
 use crate::lab::session::request_log::{BURST_GAP, Suffering};
 use crate::oracles::errors::{integrity, membership_accuracy, two_leaders};
 use crate::oracles::failures::windowed_slos::{SERVED, SLOWDOWN_KIND, WHOLE, WINDOW};
-use crate::oracles::progress::eventual_accuracy;
 use crate::oracles::{Finding, Severity};
 use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, ProcessState, Span};
@@ -162,40 +161,38 @@ impl<'a> Assessment<'a> {
 
     /// Returns the immediate effect of the fault that is being assessed, if that has acted.
     pub(crate) fn direct_error(&self) -> Option<Error<'a>> {
-        let fault = self.fault().filter(|fault| fault.activated.is_some())?;
-        Some(errors::direct(self, fault))
+        errors::direct(self, self.fault()?)
     }
 
-    /// Returns the lane of what made requests fail before any fault acted, unless that is current.
+    /// Returns the lane of the unknown error behind failures from before any fault, unless
+    /// that is current.
     fn unprovoked_lane(&self) -> Option<Lane<Error<'a>>> {
         let mut current = self.current.errors.iter();
-        if current.any(|error| matches!(error.kind, ErrorKind::Background | ErrorKind::Contention))
-        {
+        if current.any(|error| matches!(error.kind, ErrorKind::Unidentified)) {
             return None;
         }
         let first = self.faults.iter().filter_map(|fault| fault.activated).min();
         let (record, end) = first.unwrap_or((self.session.next_record(), self.now));
         let counts = self.session.requests().counts(Instant::ZERO, record);
-        let kind = match counts.slow + counts.unanswered() {
-            0 if counts.rejected == 0 => return None,
-            0 => ErrorKind::Contention,
-            _ => ErrorKind::Background,
-        };
+        if counts.slow + counts.failed() == 0 {
+            return None;
+        }
         let mut bars = [self.bursts(Suffering::Failed), self.bursts(Suffering::Slow)].concat();
         bars.retain(|bar| bar.start < end);
         for bar in &mut bars {
             bar.end = bar.end.min(end);
         }
-        Some(Lane { what: Error { kind, is_over: true }, bars })
+        Some(Lane { what: Error { kind: ErrorKind::Unidentified, is_over: true }, bars })
     }
 
     /// Returns the lane of a fault's immediate effect, if it has acted. That lasts as long as the
     /// fault, unless it crashes nodes repeatedly.
     fn direct_lane(&self, fault: &AssessedFault) -> Option<Lane<Error<'a>>> {
         let period = self.active_period(fault)?;
-        let what = errors::direct(self, fault);
-        if fault.effect != FaultEffect::NodesDown {
-            return Some(Lane { what, bars: vec![period] });
+        let what = errors::direct(self, fault)?;
+        if let ErrorKind::Direct(.., evidence) = what.kind {
+            let bar = Bar { start: evidence.at(), end: period.end.max(evidence.at()) };
+            return Some(Lane { what, bars: vec![bar] });
         }
         let is_whole =
             matches!(what.kind, ErrorKind::Outage(Outage::QuorumLost | Outage::Service(_)));
@@ -211,13 +208,16 @@ impl<'a> Assessment<'a> {
     /// Returns the lane of a current error. It has no bars if another lane has the error's history.
     fn present_lane(&self, error: &Error<'a>) -> Lane<Error<'a>> {
         let bars = match &error.kind {
-            ErrorKind::LostState(nodes) => {
-                let crash = self.while_stopped(nodes, 1).pop();
-                Vec::from_iter(
-                    crash.map(|bar| if error.is_over { bar } else { Bar { end: self.now, ..bar } }),
-                )
+            ErrorKind::LostState(nodes, evidence) => {
+                let end = match self.while_stopped(nodes, 1).pop() {
+                    Some(crash) if error.is_over => crash.end.max(evidence.at()),
+                    _ => self.now,
+                };
+                vec![Bar { start: evidence.at(), end }]
             }
-            ErrorKind::Background | ErrorKind::Contention => {
+            ErrorKind::Unidentified
+                if self.faults.iter().all(|fault| fault.activated.is_none()) =>
+            {
                 self.failure_lanes().into_iter().flat_map(|lane| lane.bars).collect()
             }
             _ => Vec::new(),
@@ -279,17 +279,13 @@ impl<'a> Assessment<'a> {
                 }
                 _ if properties::is(finding, &[&SERVED]) && !failed.is_empty() => {}
                 (Severity::Failure, _) => add(FailureKind::Violation(finding), bars),
-                (Severity::Stall, _) if !self.is_error(finding) => {
+                (Severity::Stall, _) => {
                     add(FailureKind::Stall(Cow::Borrowed(finding)), bars);
                 }
                 _ => {}
             }
         }
-        for stall in self.session.silent_stalls().filter(|it| !self.is_error(&it.finding)) {
-            // A false suspicion that has ended did not last, so its oracle no longer counts it.
-            if properties::is(&stall.finding, &[&eventual_accuracy::KIND]) {
-                continue;
-            }
+        for stall in self.session.silent_stalls() {
             let bar = Bar { start: self.onset(&stall.finding), end: stall.last };
             add(FailureKind::Stall(Cow::Borrowed(&stall.finding)), vec![bar]);
         }

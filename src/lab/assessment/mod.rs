@@ -10,12 +10,14 @@ mod abort;
 mod cluster;
 mod effect;
 mod errors;
+mod evidence;
 mod failures;
 mod faults;
 mod findings;
 #[cfg(any(test, feature = "terminal"))]
 mod grade;
 mod lanes;
+mod occasion;
 pub(crate) mod properties;
 mod requests;
 mod service_levels;
@@ -25,12 +27,14 @@ pub(crate) use crate::lab::session::backlogs::BACKLOG_MIN;
 pub(crate) use cluster::{Cluster, Voting, leaders};
 pub(crate) use effect::{FaultEffect, corrupts_state};
 pub(crate) use errors::{Error, ErrorKind, Outage};
+pub(crate) use evidence::Evidence;
 pub(crate) use failures::{Failure, FailureKind};
 pub(crate) use faults::AssessedFault;
 use findings::Findings;
 #[cfg(any(test, feature = "terminal"))]
 pub(crate) use grade::{Grade, Unobserved};
 pub(crate) use lanes::{Bar, Lane};
+pub(crate) use occasion::Occasion;
 pub(crate) use requests::{Requests, WAITING_MIN};
 pub(crate) use service_levels::Levels;
 pub(crate) use state::{State, Symptom, TOLERATED_AFTER};
@@ -42,7 +46,6 @@ use crate::lab::{FaultStatus, Session};
 use crate::oracles::Finding;
 use crate::oracles::Severity;
 use crate::oracles::errors::gray_failure;
-use crate::oracles::progress::convergence;
 pub(crate) use crate::protocols::facts::{Leadership, Sign};
 use crate::sim::{Instant, Span, WorldSnapshot};
 
@@ -57,6 +60,8 @@ pub(crate) struct Assessment<'a> {
     pub state: State<'a>,
     /// The faults injected so far, oldest first.
     pub faults: Vec<AssessedFault>,
+    /// The latest injection or repair, if the run is one that gets verdicts.
+    pub occasion: Option<Occasion>,
     /// What has happened since [`Assessment::fault`] was injected, or lately if there is none.
     pub current: Period<'a>,
     pub cluster: Cluster,
@@ -96,6 +101,7 @@ impl<'a> Assessment<'a> {
             now: session.clock(),
             state: State::Healthy,
             faults: AssessedFault::all(session),
+            occasion: Occasion::latest(session),
             current: Period::default(),
             cluster: Cluster::of(session, scene),
             levels: Levels::of(session),
@@ -112,13 +118,25 @@ impl<'a> Assessment<'a> {
     fn period(&self, scope: Scope<'_>) -> Period<'a> {
         let requests = Requests::of(self, scope);
         let failures = failures::list(self, scope, &requests);
-        let errors = errors::list(self, scope, &requests, &failures);
+        let errors = errors::list(self, scope, &failures);
         Period { requests, errors, failures }
     }
 
-    /// Returns the fault that is being assessed: the newest unhealed one, or else the newest.
+    /// Returns the fault that is being assessed: that of the occasion. Without one, it is the newest
+    /// unhealed fault, or else the newest.
     pub(crate) fn fault(&self) -> Option<&AssessedFault> {
+        if let Some(occasion) = &self.occasion {
+            return self.faults.iter().find(|fault| fault.fault.id == occasion.fault.id);
+        }
         self.active_fault().or(self.faults.last())
+    }
+
+    /// Returns the newest fault besides the assessed one that has acted, and is not healed.
+    pub(crate) fn other_fault(&self) -> Option<&AssessedFault> {
+        let own = self.fault()?.fault.id;
+        self.faults
+            .iter()
+            .rfind(|other| other.stage == FaultStatus::Active && other.fault.id != own)
     }
 
     /// Returns the newest unhealed fault. One that stays latent gives way to one that acts, except in
@@ -156,14 +174,8 @@ impl<'a> Assessment<'a> {
                 self.faults.is_empty() || self.faults.iter().any(AssessedFault::is_gray)
             }
             Severity::Deviation | Severity::Breach => true,
-            Severity::Stall => self.is_masked_divergence(finding),
-            Severity::Failure => false,
+            Severity::Stall | Severity::Failure => false,
         }
-    }
-
-    /// Returns whether a finding only says that replicas differ, which quorums hide from clients.
-    fn is_masked_divergence(&self, finding: &Finding) -> bool {
-        properties::is(finding, &[&convergence::KIND]) && self.cluster.voting.is_some()
     }
 
     pub(crate) fn error(&self) -> Option<&Error<'a>> {

@@ -78,7 +78,7 @@ pub(crate) fn is_divergence(finding: &Finding) -> bool {
     is(finding, &kinds)
 }
 
-pub(super) fn is_no_leader(finding: &Finding) -> bool {
+pub(crate) fn is_no_leader(finding: &Finding) -> bool {
     is(finding, &[&no_leader::KIND])
 }
 

@@ -171,7 +171,7 @@ fn ongoing<'a>(run: &Assessment<'a>, group: HeadlineGroup) -> Option<State<'a>> 
     let is_gray = run.active_fault().is_none_or(super::AssessedFault::is_gray);
     let findings =
         standing(run).filter(|it| is_gray || !properties::is(it, &[&gray_failure::KIND]));
-    let states = findings.filter(|it| !run.is_masked_divergence(it)).map(|finding| {
+    let states = findings.map(|finding| {
         let is_over = properties::is(finding, &[&SERVED]) && is_served_again(run);
         (
             finding,
@@ -259,12 +259,12 @@ fn detection<'a>(run: &Assessment<'_>) -> Option<State<'a>> {
     let fault = run
         .active_fault()
         .filter(|it| run.cluster.only_detects && it.effect == FaultEffect::NodesDown)?;
-    fault.targets.iter().any(|it| run.cluster.crashed.contains(it)).then_some(())?;
-    // A node that was already silent is not suspected anew.
-    let is_same = |it: &&super::AssessedFault| {
-        it.healed.is_none() && it.targets.iter().any(|node| fault.targets.contains(node))
-    };
-    let is_noticed = run.faults.iter().filter(is_same).any(|it| it.noticed_by_node().is_some());
+    let mut crashed = fault.targets.clone();
+    crashed.retain(|node| run.cluster.crashed.contains(node));
+    if crashed.is_empty() {
+        return None;
+    }
+    let is_noticed = crashed.iter().any(|node| run.session.is_doubted(*node));
     Some(if is_noticed { State::Detected } else { State::Unnoticed })
 }
 

@@ -211,12 +211,11 @@ impl Session {
     /// Lists the faults injected up to the session's current position, each with its status:
     /// latent, active or healed.
     pub fn faults(&self) -> Vec<(Fault, FaultStatus)> {
-        let next = self.next_record();
+        let activations = &self.current_snapshot().activations.first;
         let mut stages: SmallMap<FaultId, FaultStatus> =
             self.fates().map(|(_, fault, stage)| (fault, stage)).collect();
         for (id, stage) in &mut stages {
-            let acted = self.activation_of(*id).is_some_and(|record| record < next);
-            if *stage == FaultStatus::Dormant && acted {
+            if *stage == FaultStatus::Dormant && activations.contains_key(id) {
                 *stage = FaultStatus::Active;
             }
         }
@@ -250,6 +249,11 @@ impl Session {
         self.current.faults.lives(self.next_record())
     }
 
+    /// Returns whether a peer that has not crashed suspects a node, or has declared it dead.
+    pub(crate) fn is_doubted(&self, node: Address) -> bool {
+        self.current_snapshot().doubts.is_doubted(node)
+    }
+
     /// Returns what a fault has done up to the current position, and who has noticed.
     pub(crate) fn fault_history(&self, fault: FaultId) -> FaultHistory {
         self.current.faults.history(fault, self.next_record())
@@ -262,14 +266,14 @@ impl Session {
         (*record < self.next_record()).then_some(who)
     }
 
-    /// Returns the id of the first trace record that the fault helped to cause. At that record, the
-    /// fault changes from latent to active.
+    /// Returns the id of the trace record with which the fault began to make the run differ from
+    /// the same run without it. Until the runs differ, the fault is latent.
     pub fn activation_of(&self, fault: FaultId) -> Option<EventId> {
-        self.current.frontier.activations.get(&fault).copied()
+        self.current.frontier.activations.first.get(&fault).copied()
     }
 
-    /// Returns whether a record has named the fault as its cause. Some faults act without that.
-    pub(crate) fn is_cited(&self, fault: FaultId) -> bool {
-        self.current_snapshot().cited_faults.contains(&fault)
+    /// Returns the first record which shows that an equivocating node has contradicted itself.
+    pub(crate) fn first_conflict(&self, fault: FaultId) -> Option<&Record> {
+        self.current_snapshot().conflicts.first.get(&fault)
     }
 }

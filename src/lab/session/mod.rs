@@ -13,10 +13,13 @@
 //! Non-goals: rendering and wall-clock time. The caller decides how far simulated time advances.
 
 mod accessors;
+mod activation;
 pub(crate) mod backlogs;
 mod by_record;
 pub mod command;
+pub(crate) mod conflicts;
 pub(crate) mod diagram;
+mod doubts;
 pub(crate) mod fault_log;
 pub mod lockstep_comparison;
 mod manual;

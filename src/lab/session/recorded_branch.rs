@@ -4,11 +4,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use imbl::{OrdMap, OrdSet, Vector};
+use imbl::Vector;
 
+use super::activation::Activations;
 use super::backlogs::Backlogs;
 use super::by_record::ByRecord;
 use super::command::FaultStatus;
+use super::conflicts::Conflicts;
+use super::doubts::Doubts;
 use super::fault_log::FaultLog;
 use super::milestone::{Milestone, MilestoneDedup, MilestoneEvent};
 use super::read_checker::ReadChecker;
@@ -21,8 +24,7 @@ use crate::lab::service_levels::Recorder;
 use crate::lab::simulation_driver::{Driver, Position};
 use crate::oracles::{OracleSet, Signal, Subject};
 use crate::protocols::facts::Facts;
-use crate::sim::kernel::director::Director;
-use crate::sim::names::{Name, Register};
+use crate::sim::names::{Name, Notes, Register};
 use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record, TraceLevel, TraceSink};
 
 /// Base number of steps between snapshots. It is scaled up for large clusters, whose snapshots are
@@ -52,12 +54,10 @@ const PENDING_MAX: usize = 50_000;
 pub(crate) struct Snapshot {
     pub driver: Driver,
     pub oracles: OracleSet,
-    pub activations: OrdMap<FaultId, EventId>,
-    /// The faults that some record names as a cause.
-    pub cited_faults: OrdSet<FaultId>,
-    pub primitive_faults: OrdMap<EventId, FaultId>,
-    /// What faults have influenced in steps that wrote no record.
-    influenced: Vec<(EventId, EventId)>,
+    pub activations: Activations,
+    pub conflicts: Conflicts,
+    pub doubts: Doubts,
+    facts: &'static Facts,
     pub milestone_dedup: MilestoneDedup,
     pub backlogs: Backlogs,
     pub silent_stalls: SilentStalls,
@@ -113,6 +113,9 @@ impl Snapshot {
     /// Feeds a trace record to the oracles and the other observers. Returns a milestone if the
     /// event is notable, such as an election.
     fn observe(&mut self, record: &Record, signals: &mut Vec<Signal>) -> Option<Milestone> {
+        self.activations.observe(record, &self.driver);
+        self.conflicts.observe(record, self.facts);
+        self.doubts.observe(record);
         self.backlogs.observe(record, self.driver.world());
         if let Some(meter) = &mut self.meter {
             meter.observe(record);
@@ -130,10 +133,9 @@ impl Snapshot {
     /// their state matches the position. Returns whether a step was taken.
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         invariant!(sink.keep == TraceLevel::Everything);
-        let stepped = self.driver.step(until, sink);
-        self.influenced.extend(Register::take_notes(self.driver.world_mut()).influenced);
+        let stepped = self.step_driver(until, sink);
+        self.take_notes();
         for record in sink.records.drain(..) {
-            self.track_activation(&record);
             self.observe(&record, &mut Vec::new());
         }
         stepped
@@ -145,36 +147,15 @@ impl Snapshot {
         while self.position().moves < moves && self.step(Instant(u64::MAX), &mut sink) {}
     }
 
-    /// Marks a latent fault as activated if `record` is the first trace record caused by one of the
-    /// fault's primitives (its low-level effects, such as a link cut).
-    fn track_activation(&mut self, record: &Record) {
-        match &record.what {
-            EventKind::Pulled { fault, .. } => {
-                self.primitive_faults.insert(record.id, *fault);
-                // A held message leaves no record until it arrives.
-                let director = Director::of(self.driver.world());
-                if director.is_some_and(|it| it.holds(*fault)) {
-                    self.activations.insert(*fault, record.id);
-                }
-            }
-            EventKind::Injected(_) | EventKind::Healed(_) => {}
-            _ if self.primitive_faults.is_empty() => {}
-            _ => {
-                for cause in &record.because {
-                    if let Some(fault) = self.primitive_faults.get(&cause.id())
-                        && !self.cited_faults.contains(fault)
-                    {
-                        self.cited_faults.insert(*fault);
-                        self.activations.entry(*fault).or_insert(record.id);
-                    }
-                }
-                for (effect, cause) in self.influenced.extract_if(.., |(id, _)| *id <= record.id) {
-                    if let Some(fault) = self.primitive_faults.get(&cause) {
-                        self.activations.entry(*fault).or_insert(effect);
-                    }
-                }
-            }
-        }
+    fn step_driver(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
+        self.driver.step_with(until, sink, |run, input| self.activations.before_input(run, input))
+    }
+
+    fn take_notes(&mut self) -> Notes {
+        let mut notes = Register::take_notes(self.driver.world_mut());
+        let now = self.position().at;
+        self.activations.note_influences(std::mem::take(&mut notes.influenced), now);
+        notes
     }
 }
 
@@ -194,10 +175,10 @@ impl Timeline {
         let start = Snapshot {
             driver,
             oracles,
-            activations: OrdMap::new(),
-            cited_faults: OrdSet::new(),
-            primitive_faults: OrdMap::new(),
-            influenced: Vec::new(),
+            activations: Activations::default(),
+            conflicts: Conflicts::default(),
+            doubts: Doubts::default(),
+            facts,
             milestone_dedup: MilestoneDedup::default(),
             backlogs: Backlogs::default(),
             silent_stalls: SilentStalls::default(),
@@ -233,7 +214,7 @@ impl Timeline {
     /// Extends the branch by one simulation step, if one is due by `until`. Returns whether it did.
     pub fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         invariant!(sink.keep == TraceLevel::Everything);
-        let stepped = self.record_step(sink, |driver, sink| driver.step(until, sink));
+        let stepped = self.record_step(sink, |here, sink| here.step_driver(until, sink));
         let moves = self.frontier.position().moves;
         if stepped
             && moves.is_multiple_of(self.recent_interval)
@@ -269,22 +250,20 @@ impl Timeline {
     fn record_step(
         &mut self,
         sink: &mut TraceSink,
-        play: impl FnOnce(&mut Driver, &mut TraceSink) -> bool,
+        play: impl FnOnce(&mut Snapshot, &mut TraceSink) -> bool,
     ) -> bool {
         let here = Arc::make_mut(&mut self.frontier);
         // The world can emit a record without taking a step, and the trace must not lose it.
-        let stepped = play(&mut here.driver, sink);
-        let notes = Register::take_notes(here.driver.world_mut());
+        let stepped = play(here, sink);
+        let notes = here.take_notes();
         self.carried.extend(notes.sent, self.trace.first());
         self.reactions.extend(notes.reactions, self.trace.first());
         self.cargo.extend(notes.cargo, self.trace.first());
-        here.influenced.extend(notes.influenced);
         let moves = here.position().moves;
         let mut signals = Vec::new();
         for record in sink.records.drain(..) {
-            here.track_activation(&record);
             let milestone = here.observe(&record, &mut signals);
-            self.faults.observe(&record, &here.activations);
+            self.faults.observe(&record, &here.activations.first);
             if let Some(MilestoneEvent::Leads { who, .. }) = milestone.as_ref().map(|it| &it.what) {
                 self.faults.observe_leader(&record, *who);
             }

@@ -40,7 +40,7 @@ impl Assumed {
     /// Returns whether an active fault or the latest one has broken the assumption.
     pub(super) fn is_broken(&self, run: &Assessment<'_>) -> bool {
         let active = run.faults.iter().filter(|fault| fault.healed.is_none());
-        let mut acting = active.chain(run.faults.last()).filter(|fault| fault.activated.is_some());
+        let mut acting = active.chain(run.fault()).filter(|fault| fault.activated.is_some());
         if !acting.any(|fault| self.that.is_broken_by(run, fault)) {
             return false;
         }
@@ -50,7 +50,7 @@ impl Assumed {
 }
 
 impl Assumption {
-    fn is_broken_by(self, run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+    pub(super) fn is_broken_by(self, run: &Assessment<'_>, fault: &AssessedFault) -> bool {
         use FaultEffect as E;
         let spec = fault.fault.spec.inner();
         let hinders_messages = matches!(spec, FaultSpec::Config { change: Change::DropPeers, .. })

@@ -1,5 +1,6 @@
 //! What a key event says.
 
+use crate::lab::assessment::Evidence;
 use crate::lab::following::Topic;
 use crate::oracles::Finding;
 use crate::sim::names::Name;
@@ -8,7 +9,7 @@ use crate::sim::{Address, DecisionKind, EventId, Instant, Span};
 #[derive(Clone, Debug)]
 pub(crate) struct KeyEvent {
     /// The record with which the fact has become true.
-    pub record: EventId,
+    pub evidence: Evidence,
     /// When it is told, which is never before that record.
     pub at: Instant,
     pub who: Address,
@@ -17,6 +18,12 @@ pub(crate) struct KeyEvent {
     /// The sending of the topic's messages that the stage must not leave out.
     pub shown: Vec<EventId>,
     pub fact: Fact,
+}
+
+impl KeyEvent {
+    pub const fn record(&self) -> EventId {
+        self.evidence.record()
+    }
 }
 
 /// Why the node that stood for election first did not become the next leader.
@@ -89,6 +96,8 @@ pub(crate) enum Fact {
     /// `without` has the fault's nodes, if none of them has taken part.
     Served {
         is_write: bool,
+        /// Whether that was in time, and without a retry.
+        is_unharmed: bool,
         after: Span,
         without: Vec<Address>,
     },
@@ -199,6 +208,10 @@ pub(crate) enum Fact {
     },
     LacksQuorum {
         running: Vec<Address>,
+        needed: usize,
+    },
+    /// Enough nodes are running, but they cannot reach each other.
+    NoSideHasQuorum {
         needed: usize,
     },
     LeavesView,

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::trace::Trace;
 use crate::lab::Session;
-use crate::sim::{Address, DecisionKind as D, FaultId, ProtocolEvent as P, Role, Span};
+use crate::sim::{Address, DecisionKind as D, FaultId, Span};
 
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
 pub(crate) enum Measure {
@@ -84,10 +84,7 @@ fn repeated_writes(trace: &Trace<'_>) -> usize {
 /// Returns the leader, if no node has stood for election since the fault.
 pub(super) fn lasting_leader(trace: &Trace<'_>) -> Option<Address> {
     let (leader, _) = trace.cluster.leaders.first()?;
-    let is_challenged = trace.since_fault().notes().any(|(_, note)| {
-        matches!(note, P::Role { role, .. } if role.is_alone() || *role == Role::Candidate)
-    });
-    if is_challenged { None } else { Some(*leader) }
+    if trace.since_fault().has_election() { None } else { Some(*leader) }
 }
 
 fn stepping_down(trace: &Trace<'_>) -> Option<Reading> {

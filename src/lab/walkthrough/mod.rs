@@ -4,6 +4,7 @@
 //! of one of the protocol's experiments, and then for those of the fault's class. A reader returns
 //! nothing unless its events are there. `following` then plans shots around the events, `verdict`
 //! judges the outcome, and `wording` words both. A walkthrough without events still has a verdict.
+//! Nothing is told of a fault because of its type: events and containments need their `Evidence`.
 //!
 //! For the explanation, `link` places each event in the chain from fault to failure, and `containment`
 //! says what stopped it. For a comparison, `moment` and `measure` read the same point in both runs.
@@ -12,6 +13,7 @@ mod assumption;
 mod containment;
 pub(crate) mod fact;
 mod link;
+mod maxim;
 mod measure;
 mod moment;
 mod readers;
@@ -21,18 +23,20 @@ mod verdict;
 pub(crate) mod wording;
 
 pub(crate) use assumption::{Assumed, Assumption};
-pub(crate) use containment::Containment;
+pub(crate) use containment::{Containment, Mechanism};
 pub(crate) use fact::{Fact, KeyEvent};
 pub(crate) use link::Link;
+pub(crate) use maxim::Maxim;
 pub(crate) use measure::{Measure, Reading};
 pub(crate) use moment::Moment;
 pub(crate) use readers::Pattern;
 pub(crate) use verdict::{Outcome, Verdict};
 
+use super::Session;
+pub(crate) use super::assessment::Occasion;
 use super::assessment::{FaultEffect, TOLERATED_AFTER};
 use super::text::fault_descriptions::lasts;
 use super::tour::{Experiment, Tour};
-use super::{Fault, Session};
 use crate::faults::{self, FaultSpec};
 use crate::oracles::Finding;
 use crate::sim::{Instant, Span};
@@ -46,14 +50,6 @@ pub(crate) const SLOW_VERDICT_PERIOD: Span = Span::secs(15);
 pub(crate) const CATCH_UP: Span = Span::secs(1);
 /// A leak is judged this long before it ends in a crash, which is no longer a gray failure.
 const LEAK_MARGIN: Span = Span::millis(500);
-
-/// The injection or the healing of a fault.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Occasion {
-    pub fault: Fault,
-    pub at: Instant,
-    pub is_repair: bool,
-}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Walkthrough {
@@ -117,15 +113,12 @@ impl Walkthrough {
     }
 
     fn read_repair(&mut self, session: &Session) {
-        // One key may have healed several faults.
-        for (fault, _) in session.faults().iter().rev() {
-            if let Some((record, at)) = session.fault_history(fault.id).healed
-                && at == self.occasion.at
-                && let Some(trace) = Trace::of(session, fault.id)
-                && let Some(events) = readers::after_repair(&trace, record)
-            {
-                return self.schedule(events, at, session.hop());
-            }
+        let fault = self.occasion.fault.id;
+        if let Some((record, at)) = session.fault_history(fault).healed
+            && let Some(trace) = Trace::of(session, fault)
+            && let Some(events) = readers::after_repair(&trace, record)
+        {
+            self.schedule(events, at, session.hop());
         }
     }
 

@@ -2,6 +2,7 @@
 
 use super::trace::Trace;
 use super::{Fact, KeyEvent, Occasion, Walkthrough, readers};
+use crate::lab::assessment::Evidence;
 use crate::lab::following::Topic;
 use crate::lab::subject::topic_of;
 use crate::lab::{Fault, Session};
@@ -23,15 +24,15 @@ impl Moment {
 
     pub fn of_finding(session: &Session, finding: &Finding) -> Moment {
         let topic = topic_of(session, finding);
-        let who = session.record(finding.event).and_then(|record| record.who);
-        let fact = Fact::Violates(Box::new(finding.clone()));
-        let event = who.map(|who| KeyEvent {
-            record: finding.event,
-            at: finding.at,
-            who,
-            topic,
-            shown: Vec::new(),
-            fact,
+        let event = session.record(finding.event).and_then(|record| {
+            Some(KeyEvent {
+                evidence: Evidence::of(record),
+                at: finding.at,
+                who: record.who?,
+                topic,
+                shown: Vec::new(),
+                fact: Fact::Violates(Box::new(finding.clone())),
+            })
         });
         Moment { at: finding.at, topic, event }
     }

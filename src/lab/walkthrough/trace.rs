@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use super::requests::Requests;
 use super::{Fact, KeyEvent};
 use crate::lab::Session;
-use crate::lab::assessment::{AssessedFault, Assessment, Cluster};
+use crate::lab::assessment::{AssessedFault, Assessment, Cluster, Evidence};
 use crate::lab::following::Topic;
 use crate::lab::trace_queries::topics;
 use crate::oracles::{Finding, Signal};
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::{
     Address, ClientReport, DecisionKind, EventId, EventKind, FaultId, Instant, MessageSummary,
-    ProcessState, ProtocolEvent, Record,
+    ProcessState, ProtocolEvent, Record, Role,
 };
 
 /// The number of records before the fault that are kept, for what was under way at the time.
@@ -26,6 +26,9 @@ pub(super) struct Trace<'a> {
     /// The cluster at the end of the trace.
     pub cluster: Cluster,
     pub requests: Requests<'a>,
+    /// Whether another fault has been active at the same time. Only a rerun can then tell which of
+    /// them has made a request suffer.
+    pub has_rival: bool,
     records: Vec<&'a Record>,
 }
 
@@ -100,6 +103,13 @@ impl<'a> Records<'a> {
         self.iter().filter_map(|it| Some((it, it.decision()?.1.kind)))
     }
 
+    /// Returns whether a node stands for election or begins to lead.
+    pub fn has_election(self) -> bool {
+        self.notes().any(|(_, note)| {
+            matches!(note, ProtocolEvent::Role { role, .. } if role.is_alone() || *role == Role::Candidate)
+        })
+    }
+
     pub fn sent(self) -> impl DoubleEndedIterator<Item = Message<'a>> {
         self.iter().filter(|it| matches!(it.what, EventKind::Sent { .. })).filter_map(Message::of)
     }
@@ -148,7 +158,12 @@ impl<'a> Trace<'a> {
         let ids = fault.injected.0.saturating_sub(EARLIER_RECORDS)..session.next_record().0;
         let records: Vec<&Record> = ids.filter_map(|id| session.record(EventId(id))).collect();
         let requests = Requests::of(&records);
-        Some(Trace { session, fault, cluster: run.cluster, requests, records })
+        let has_rival = run.faults.iter().any(|other| {
+            other.fault.id != id
+                && other.activated.is_some()
+                && other.healed.is_none_or(|healed| healed > fault.onset)
+        });
+        Some(Trace { session, fault, cluster: run.cluster, requests, has_rival, records })
     }
 
     /// Returns the records since the fault, with those shortly before it.
@@ -203,7 +218,7 @@ impl<'a> Trace<'a> {
 
     pub fn event(&self, record: &Record, fact: Fact) -> Option<KeyEvent> {
         Some(KeyEvent {
-            record: record.id,
+            evidence: Evidence::of(record),
             at: record.at,
             who: record.who?,
             topic: self.topic(record),
@@ -216,7 +231,7 @@ impl<'a> Trace<'a> {
     pub fn showing(&self, message: Message<'_>, fact: Fact) -> KeyEvent {
         let Message { record, from, .. } = message;
         KeyEvent {
-            record: record.id,
+            evidence: Evidence::of(record),
             at: record.at,
             who: from,
             topic: topics::of(self.session, message.sent()),

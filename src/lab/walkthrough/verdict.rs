@@ -4,45 +4,57 @@ use super::Assumption;
 use super::trace::violations;
 use crate::lab::Session;
 use crate::lab::assessment::{
-    AssessedFault, Assessment, FailureKind, Leadership, State, properties,
+    AssessedFault, Assessment, FailureKind, FaultEffect, Leadership, State, properties,
 };
 use crate::lab::tour::Tour;
 use crate::oracles::errors::atomic_commit::in_doubt;
-use crate::oracles::errors::{false_suspicion, lagging_replica};
+use crate::oracles::errors::{false_suspicion, integrity, lagging_replica, membership_accuracy};
+use crate::oracles::failures::{available, durable, latency_slo, linearizable, no_lost_write};
+use crate::oracles::progress::{
+    convergence, eventual_accuracy, membership_completeness, strong_completeness,
+    suspects_failing_service,
+};
 use crate::oracles::{self, Finding, Kind, Subject};
-use crate::sim::{Address, EventId, Instant, Span};
+use crate::protocols::ProtocolSpec;
+use crate::sim::{Address, EventId, FaultId, Instant, Span};
 
 /// A cluster that has served no write for this long, while requests fail, has stopped.
 pub(super) const STOPPED_AFTER: Span = Span::millis(1_500);
 /// A larger share of slow requests is more than a delay.
 const SLOW_PERCENT_MAX: u32 = 25;
 
+type Kinds = &'static [&'static Kind];
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Verdict<'a> {
     pub outcome: Outcome<'a>,
-    /// The id of the property that is violated, or else of the protocol's guarantee, which holds.
+    /// The id of the property that is violated, or else of the one that the fault threatens.
     pub guarantee: &'static str,
+    /// Whether a node has lied, so that the guarantee is only about the others.
+    pub has_liar: bool,
     /// An assumption that a fault has broken, if this run has been spared the consequence.
     pub caveat: Option<Assumption>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome<'a> {
-    /// The fault has not acted.
-    Latent,
+    /// The run is the same without this fault.
+    Latent(FaultId),
     /// No client has suffered.
     Tolerated,
     /// Some requests have been slow, and none has failed.
     Delayed,
     /// No request has failed, but this running node is behind the others.
     Lagging(Address),
+    /// No request has failed, but replicas have differed for too long.
+    Diverged,
     /// Some requests failed, and that is over.
     Recovered,
     Degraded,
     Stopped,
     /// Stopped, and a participant holds locks for a transaction that it cannot decide.
     Blocked,
-    /// Stopped, and no participant does.
+    /// Stopped by the crash of the coordinator, and no participant does.
     Unblocked,
     /// A liveness property of gossip or of a failure detector is not met.
     Stalled,
@@ -53,7 +65,12 @@ pub(crate) enum Outcome<'a> {
     /// It does not do so yet.
     Unnoticed,
     /// It suspects a running node.
-    Mistaken,
+    Mistaken {
+        by: Address,
+        of: Address,
+    },
+    /// It has suspected this running node, and no longer does.
+    Cleared(Address),
     /// Requests fail, and a failure detector suspects no node. A monitor may have noticed.
     Undetected {
         is_monitored: bool,
@@ -75,52 +92,117 @@ pub(super) fn violation<'a>(
 impl<'a> Verdict<'a> {
     /// Returns `None` if there is no fault, or the run is not checked for the protocol's guarantee.
     ///
-    /// The `preferred` guarantee is named instead of the protocol's own, if the run is checked for it.
+    /// The `preferred` guarantee is named instead of the threatened one, if it holds.
     pub fn of(run: &Assessment<'a>, preferred: Option<&str>) -> Option<Verdict<'a>> {
         let tour = Tour::of(run.session)?;
-        if let Some(finding) = violation(run.session, tour, run.faults.last()?) {
-            return Some(Verdict::failed(Outcome::Unsafe(finding), finding.property));
+        let fault = run.fault()?;
+        let (mut outcome, guarantee) = judge(run, tour, fault, preferred)?;
+        if let Some(repair) = run.occasion.as_ref().filter(|occasion| occasion.is_repair) {
+            outcome = outcome.after_repair(run, repair.at);
         }
-        let checked = run.session.verdicts();
-        let mut wanted = preferred.into_iter().chain([&*tour.guarantee]);
-        let own = wanted.find_map(|id| checked.iter().find(|verdict| verdict.property == id))?;
-        let mut earlier = violations(run.session, EventId(0));
-        let standing = if let State::Unsafe(finding) = run.state { Some(finding) } else { None };
-        if let Some(finding) = earlier.find(|finding| finding.property == own.property).or(standing)
-        {
-            return Some(Verdict::failed(Outcome::AlreadyUnsafe(finding), finding.property));
-        }
-        let outcome = if let Some(outcome) = detection(run) {
-            outcome
-        } else if let Some(property) = stall(run, own.property) {
-            return Some(Verdict::failed(Outcome::Stalled, property));
-        } else if own.state == oracles::State::Held {
-            service(run)
-        } else {
-            Outcome::Resumed
-        };
         let broken = tour.assumes.iter().find(|assumed| assumed.is_broken(run));
         let caveat = match (broken.map(|assumed| assumed.that), outcome) {
-            (Some(Assumption::Coordinator), Outcome::Blocked) => None,
+            (Some(Assumption::Coordinator), Outcome::Blocked)
+            | (_, Outcome::Latent(_) | Outcome::Stalled)
+            | (_, Outcome::Unsafe(_) | Outcome::AlreadyUnsafe(_)) => None,
             (caveat, _) => caveat,
         };
-        Some(Verdict { outcome, guarantee: own.property, caveat })
+        let has_liar =
+            run.faults.iter().any(|fault| fault.is_byzantine() && fault.activated.is_some());
+        Some(Verdict { outcome, guarantee, has_liar, caveat })
+    }
+}
+
+impl Outcome<'_> {
+    /// Returns whether all is well now.
+    pub const fn is_calm(self) -> bool {
+        use Outcome as O;
+        matches!(
+            self,
+            O::Latent(_) | O::Tolerated | O::Delayed | O::Recovered | O::Resumed | O::Cleared(_)
+        )
     }
 
-    const fn failed(outcome: Outcome<'a>, guarantee: &'static str) -> Verdict<'a> {
-        Verdict { outcome, guarantee, caveat: None }
-    }
-
-    /// Returns the verdict on a repair at `at`, after which there may be no fault left to tolerate.
-    pub fn after_repair(self, run: &Assessment<'_>, at: Instant) -> Verdict<'a> {
-        let outcome = match self.outcome {
+    /// Judges a repair at `at`, after which there may be no fault left to tolerate.
+    fn after_repair(self, run: &Assessment<'_>, at: Instant) -> Self {
+        match self {
             Outcome::Unsafe(finding) if finding.at < at => Outcome::AlreadyUnsafe(finding),
-            outcome if run.active_fault().is_some() => outcome,
+            outcome if run.other_fault().is_some() => outcome,
             Outcome::Delayed if is_failing(run) => Outcome::Degraded,
             Outcome::Tolerated | Outcome::Delayed => Outcome::Recovered,
             outcome => outcome,
-        };
-        Verdict { outcome, ..self }
+        }
+    }
+}
+
+/// Returns the outcome, and the property to name beside it.
+fn judge<'a>(
+    run: &Assessment<'a>,
+    tour: &Tour,
+    fault: &AssessedFault,
+    preferred: Option<&str>,
+) -> Option<(Outcome<'a>, &'static str)> {
+    let checked = run.session.verdicts();
+    let usual = checked.iter().find(|verdict| verdict.property == tour.guarantee)?;
+    let threatened = threatened(run, tour, fault).iter().map(|kind| kind.property);
+    let holds = |id: &str| {
+        checked.iter().find(|own| own.property == id && own.state == oracles::State::Held)
+    };
+    let mut named = preferred.into_iter().chain(threatened);
+    let guarantee = named.find_map(holds).unwrap_or(usual).property;
+    if fault.activated.is_none() {
+        return Some((Outcome::Latent(fault.fault.id), guarantee));
+    }
+    if let Some(finding) = violation(run.session, tour, fault) {
+        return Some((Outcome::Unsafe(finding), finding.property));
+    }
+    let mut earlier = violations(run.session, EventId(0));
+    let standing = if let State::Unsafe(finding) = run.state { Some(finding) } else { None };
+    if let Some(finding) = earlier.find(|finding| finding.property == usual.property).or(standing) {
+        return Some((Outcome::AlreadyUnsafe(finding), finding.property));
+    }
+    if let Some((outcome, kinds)) = detection(run, fault) {
+        let own = checked.iter().find(|own| kinds.iter().any(|kind| kind.property == own.property));
+        return Some((outcome, own.unwrap_or(usual).property));
+    }
+    if let Some(property) = stall(run, usual.property) {
+        return Some((Outcome::Stalled, property));
+    }
+    Some(match service(run) {
+        Outcome::Tolerated | Outcome::Delayed if usual.state != oracles::State::Held => {
+            (Outcome::Resumed, usual.property)
+        }
+        Outcome::Resumed => (Outcome::Resumed, usual.property),
+        Outcome::Diverged => (Outcome::Diverged, convergence::KIND.property),
+        outcome @ (Outcome::Blocked | Outcome::Unblocked) => (outcome, usual.property),
+        outcome if threatens_only_requests(fault) && run.cluster.has_clients => {
+            let is_only_slow = run.current.requests.counts.failed() == 0 && is_failing(run);
+            let is_slow = is_only_slow && matches!(outcome, Outcome::Degraded | Outcome::Stopped);
+            (outcome, if is_slow { latency_slo::KIND.property } else { available::KIND.property })
+        }
+        outcome => (outcome, guarantee),
+    })
+}
+
+fn threatens_only_requests(fault: &AssessedFault) -> bool {
+    use FaultEffect as E;
+    matches!(fault.effect, E::DroppedRequests | E::DelayedRequests | E::ExtraLoad)
+}
+
+/// Lists the guarantees that a fault endangers sooner than the protocol's own.
+fn threatened(run: &Assessment<'_>, tour: &Tour, fault: &AssessedFault) -> Kinds {
+    use FaultEffect as E;
+    static READS: [&Kind; 2] = [&linearizable::KIND, &integrity::KIND];
+    static WRITES: [&Kind; 2] = [&durable::KIND, &no_lost_write::KIND];
+    let relies_on_clocks = tour.assumes.iter().any(|assumed| assumed.that == Assumption::Clocks);
+    // No guarantee covers what a Byzantine node tells its own clients.
+    let has_forged_reads = run.counts_since(Instant::ZERO).wrong_reads > 0;
+    match fault.effect {
+        _ if Assumption::DurableDisks.is_broken_by(run, fault) => &WRITES,
+        E::WrongClock if !relies_on_clocks && !has_forged_reads => &READS[..1],
+        E::StaleData | E::CorruptData if !has_forged_reads => &READS,
+        _ if fault.is_byzantine() && run.cluster.newest_update.is_some() => &READS[1..],
+        _ => &[],
     }
 }
 
@@ -133,23 +215,41 @@ fn active<'a>(run: &Assessment<'a>, kind: &Kind) -> Option<&'a Finding> {
 }
 
 /// Judges a failure detector, whose job is to notice a fault whether or not clients are served.
-fn detection<'a>(run: &Assessment<'_>) -> Option<Outcome<'a>> {
+/// Completeness is about crashed nodes, and accuracy about running ones.
+fn detection<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Option<(Outcome<'a>, Kinds)> {
+    static COMPLETENESS: [&Kind; 2] = [&strong_completeness::KIND, &membership_completeness::KIND];
+    static ACCURACY: [&Kind; 2] = [&eventual_accuracy::KIND, &membership_accuracy::KIND];
+    static SERVICE: [&Kind; 1] = [&suspects_failing_service::KIND];
     if !run.cluster.only_detects {
         return None;
     }
-    let fault = run.fault()?;
-    let fails_clients = is_failing(run) && run.current.requests.counts.failed() > 0;
     match run.state {
-        State::Detected => Some(Outcome::Detected),
-        State::Unnoticed => Some(Outcome::Unnoticed),
-        _ if active(run, &false_suspicion::KIND).is_some() => {
-            Some(if fails_clients { Outcome::Degraded } else { Outcome::Mistaken })
-        }
-        _ if fails_clients && fault.noticed_by_node().is_none() => {
-            Some(Outcome::Undetected { is_monitored: fault.noticed_by_monitor().is_some() })
-        }
-        _ => None,
+        State::Detected => return Some((Outcome::Detected, &COMPLETENESS)),
+        State::Unnoticed => return Some((Outcome::Unnoticed, &COMPLETENESS)),
+        _ => {}
     }
+    let is_mistake = |finding: &&Finding| properties::is(finding, &[&false_suspicion::KIND]);
+    // The faulty node may suspect all the others, but the point is what they think of it.
+    let mistakes = run.session.active_findings().into_iter().filter(is_mistake);
+    let telling = mistakes.min_by_key(
+        |finding| !matches!(finding.subject, Subject::Pair(_, of) if fault.targets.contains(&of)),
+    );
+    if let Some(Subject::Pair(by, of)) = telling.map(|finding| finding.subject) {
+        return Some((Outcome::Mistaken { by, of }, &ACCURACY));
+    }
+    if is_failing(run) {
+        let is_unseen =
+            run.current.requests.counts.failed() > 0 && fault.noticed_by_node().is_none();
+        let is_monitored = fault.noticed_by_monitor().is_some();
+        return is_unseen.then_some((Outcome::Undetected { is_monitored }, &SERVICE));
+    }
+    // SWIM suspects a member in order to give it the chance to refute that.
+    if matches!(run.session.scenario().protocol, ProtocolSpec::Swim(_)) {
+        return None;
+    }
+    let past = run.all_findings().filter(is_mistake).find(|past| past.event > fault.injected)?;
+    let Subject::Pair(_, of) = past.subject else { return None };
+    Some((Outcome::Cleared(of), &ACCURACY))
 }
 
 /// Returns a liveness property that is not met, in a protocol whose requests would not show that.
@@ -172,7 +272,9 @@ fn service<'a>(run: &Assessment<'_>) -> Outcome<'a> {
         return match active(run, in_doubt::IN_DOUBT_PROPERTY.kind) {
             _ if !run.session.facts().runs_transactions => Outcome::Stopped,
             Some(_) => Outcome::Blocked,
-            None => Outcome::Unblocked,
+            // A running coordinator goes on locking keys for each new transaction.
+            None if is_coordinator_down(run) => Outcome::Unblocked,
+            None => Outcome::Stopped,
         };
     }
     let has_failed = requests.counts.failed() + requests.counts.wrong_reads > 0;
@@ -185,17 +287,25 @@ fn service<'a>(run: &Assessment<'_>) -> Outcome<'a> {
         Some(Subject::Node(node)) => Some(node),
         _ => run.cluster.backlogs.first().map(|(node, _)| *node),
     };
-    let is_latent = [run.active_fault(), run.faults.last()]
-        .iter()
-        .all(|fault| fault.is_some_and(|fault| fault.activated.is_none()));
     match laggard {
         _ if has_failed => Outcome::Recovered,
+        _ if has_diverged(run) => Outcome::Diverged,
         Some(node) => Outcome::Lagging(node),
         None if has_outlived_stall(run) => Outcome::Resumed,
         None if run.failure().is_some() => Outcome::Delayed,
-        None if is_latent => Outcome::Latent,
         None => Outcome::Tolerated,
     }
+}
+
+fn is_coordinator_down(run: &Assessment<'_>) -> bool {
+    run.cluster.coordinator.is_some_and(|node| run.cluster.crashed.contains(&node))
+}
+
+fn has_diverged(run: &Assessment<'_>) -> bool {
+    let mut ongoing = run.current.failures.iter().filter(|failure| !failure.is_over);
+    ongoing.any(|failure| {
+        failure.finding().is_some_and(|own| properties::is(own, &[&convergence::KIND]))
+    })
 }
 
 /// Returns whether a stall that requests do not show is over, although its fault is still active.

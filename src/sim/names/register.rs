@@ -97,6 +97,12 @@ impl Register {
         }
     }
 
+    pub fn remove(world: &mut dyn Sim) {
+        if let Some(kernel) = world.kernel_mut().and_then(<dyn Any>::downcast_mut::<Kernel>) {
+            kernel.names = None;
+        }
+    }
+
     pub fn of(world: &dyn Sim) -> Option<&Register> {
         world.kernel()?.downcast_ref::<Kernel>()?.names.as_deref()
     }

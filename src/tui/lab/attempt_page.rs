@@ -77,8 +77,8 @@ impl Lab {
                 let size = text.details.into_iter().next().unwrap_or(text.name);
                 format!("led to a failure ({size})")
             }
-            (None, Some(containment), _) if containment != Containment::Unseen => {
-                format!("was contained {}", wording::containment(&self.session, containment))
+            (None, Some(containment), _) => {
+                format!("was contained {}", wording::containment(&self.session, &containment))
             }
             (None, _, Some(error)) => {
                 format!("led only to an error ({})", assessment_text::error(&run, &error).name)

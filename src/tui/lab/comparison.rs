@@ -230,7 +230,7 @@ impl Lab {
             Some(story) => story.clone(),
             None => Walkthrough::find(&until_repair(&self.session, fault), occasion),
         };
-        story.events.retain(|event| event.record < self.session.next_record());
+        story.events.retain(|event| event.record() < self.session.next_record());
         // If the leader was replaced first, the steps lack the retry that the defence is about.
         if self
             .compared

@@ -4,10 +4,11 @@ use super::{Lab, new_branch_message};
 use crate::faults;
 use crate::lab::assessment::{AssessedFault, Assessment};
 use crate::lab::tour::{self, Comparison, Experiment, Tour};
+use crate::lab::walkthrough::Verdict;
 use crate::lab::{Fault, Origin, RunCommand};
 use crate::oracles::Finding;
 use crate::sim::Instant;
-use crate::tui::overview::focus::Stage;
+use crate::tui::overview::focus::{Narration, Stage};
 use crate::tui::overview::footer::next_step_hint::TourStep;
 use crate::tui::views::view_inputs::Selection;
 
@@ -154,6 +155,17 @@ impl Lab {
         if has_compared && run.all_findings().any(Finding::is_safety) {
             return Some(TourStep::Restart);
         }
+        // The next fault would get the blame for what is left of this one.
+        let is_guided = has_compared || !self.tour_progress.tried.is_empty();
+        if is_guided && repaired.is_some() && run.active_fault().is_none() && experiment.is_none() {
+            let has_verdict = told.is_some_and(Narration::has_verdict);
+            if has_verdict && Verdict::of(run, None).is_some_and(|own| !own.outcome.is_calm()) {
+                return Some(TourStep::Restart);
+            }
+            if !has_verdict && self.running {
+                return repaired.map(TourStep::WatchRepair);
+            }
+        }
         // The wait begins only with the first tick after the repair.
         let is_settling = latest.and_then(|it| it.healed).is_some_and(|at| {
             at == run.now
@@ -165,13 +177,7 @@ impl Lab {
                 let is_own = fault.fault.origin == Origin::Hand && !fault.is_armed;
                 ((has_story || has_compared) && is_own && !has_question).then_some(TourStep::Heal)
             }
-            (None, _) if has_compared && experiment.is_none() => {
-                let is_recovering = self.running && told.is_some_and(|told| !told.has_verdict());
-                Some(match repaired {
-                    Some(fault) if is_recovering => TourStep::WatchRepair(fault),
-                    _ => TourStep::Done,
-                })
-            }
+            (None, _) if has_compared && experiment.is_none() => Some(TourStep::Done),
             (None, _) if !self.tour_progress.tried.is_empty() => Some(TourStep::Done),
             (None, None) => experiment.map(|_| TourStep::Done),
             // The harm of a fault of the user's own comes first.

@@ -11,7 +11,7 @@ use crate::lab::following::{Forecast, Shot};
 use crate::lab::text::fault_descriptions::lasts;
 use crate::lab::tour::Tour;
 use crate::lab::walkthrough::{Occasion, Walkthrough};
-use crate::sim::{FaultId, Input, Instant, Span};
+use crate::sim::{FaultId, Instant, Span};
 use crate::tui::overview::focus::{Narration, Stage};
 
 /// The time for the last event's sentence, and then for the way to the verdict.
@@ -27,7 +27,7 @@ const STEPS_MAX: u64 = 50_000;
 struct Latest {
     occasion: Occasion,
     branch: String,
-    /// Whether a setting has been changed since, which would change the events too.
+    /// Whether there has been another input since, which would change the events too.
     is_overtaken: bool,
 }
 
@@ -119,25 +119,16 @@ impl Lab {
     /// Returns the latest fault or repair, if a walkthrough may follow it.
     fn latest(&self) -> Option<Latest> {
         let tour = Tour::of(&self.session)?;
-        let mut inputs = self.session.past_inputs().iter().rev().enumerate();
-        let (later_inputs, at, id, is_repair) =
-            inputs.find_map(|(later, timed)| match timed.input {
-                Input::Inject(id, _) => Some((later, timed.at, id, false)),
-                Input::Heal(id) => Some((later, timed.at, id, true)),
-                Input::Set { .. } => None,
-            })?;
-        let (fault, _) = self.faults.iter().find(|(fault, _)| fault.id == id)?;
+        let occasion = Occasion::latest(&self.session)?;
         // A scenario with other settings has a point of its own, and a recording has little time.
-        let is_plain = fault.origin == Origin::Hand || tour.has_default_settings(&self.session);
+        let is_plain =
+            occasion.fault.origin == Origin::Hand || tour.has_default_settings(&self.session);
         let has_time = self.limits.end.is_none() || self.session.journal().len() == 1;
         if !is_plain || !has_time {
             return None;
         }
-        Some(Latest {
-            occasion: Occasion { fault: fault.clone(), at, is_repair },
-            branch: self.session.branch().to_owned(),
-            is_overtaken: later_inputs > 0,
-        })
+        let is_overtaken = self.session.past_inputs().last()?.at > occasion.at;
+        Some(Latest { occasion, branch: self.session.branch().to_owned(), is_overtaken })
     }
 
     /// Drops the walkthrough of an earlier occasion, and begins the search for that of a new one.

@@ -22,7 +22,6 @@ pub(crate) struct Questions {
     causes: Vec<Question>,
     /// How many of those are about the subject, and not about an earlier fault.
     current: usize,
-    containment: Option<Containment>,
     /// The finding that the headline names, with the stage at its moment.
     named: Option<(Finding, Still)>,
     /// The service graph as it is now, if its clients still suffer.
@@ -71,11 +70,8 @@ impl Questions {
     pub fn about(run: &Assessment<'_>, subject: &Subject, selected: Option<&Finding>) -> Questions {
         let all = episodes(run.session);
         let mut questions = Questions::default();
-        if subject.story.is_some() || run.failure().is_none() {
-            questions.containment = Containment::of(run, subject.steps());
-        }
         let first = selected.cloned().or_else(|| subject.question(run));
-        let first = first.or_else(|| masked_error(run, subject, questions.containment));
+        let first = first.or_else(|| masked_error(run, subject));
         let latest = run.last_failure().filter(|finding| finding.at >= run.current.requests.since);
         for finding in first.iter().chain(&subject.finding).chain(run.main_finding()).chain(latest)
         {
@@ -98,12 +94,16 @@ impl Questions {
             questions.graph = Some(Still::of(run.session, &now));
         }
         questions.follows_lie = subject.story.as_ref().is_some_and(|story| story.is_unsafe)
-            && run.faults.last().is_some_and(AssessedFault::is_byzantine);
-        if !subject.steps().is_empty() || first.is_none() {
-            questions.recap = Recap::of(run, subject, questions.containment);
+            && run.fault().is_some_and(AssessedFault::is_byzantine);
+        // The causes of a failure may be about another fault than the story is.
+        let is_latent = run.fault().is_some_and(|fault| fault.activated.is_none());
+        let may_stray = is_latent || subject.is_cleared || run.other_fault().is_some();
+        if !subject.steps().is_empty() || first.is_none() || may_stray {
+            let containment = Containment::of(run, subject.steps());
+            questions.recap = Recap::of(run, subject, containment.as_ref());
             // Going back to a step selects its record, which may have a finding too.
             let is_aside = selected.is_some_and(|finding| {
-                subject.steps().iter().all(|step| step.record != finding.event)
+                subject.steps().iter().all(|step| step.record() != finding.event)
             });
             questions.page = usize::from(is_aside);
         }
@@ -138,13 +138,13 @@ impl Questions {
         if self.page == 0 { self.recap.as_ref() } else { None }
     }
 
-    /// Returns what the open page confirms by reruns. A recap ends on its failure, if it has one.
+    /// Returns what the open page confirms by reruns. For a recap, that is the failure on it.
     pub fn open_question(&self) -> Option<&Question> {
-        if self.open_recap().is_none() {
+        let Some(recap) = self.open_recap() else {
             return self.causes.get(self.page - usize::from(self.recap.is_some()));
-        }
-        let current = self.causes[..self.current].iter();
-        current.min_by_key(|question| question.asked.grade == Severity::Deviation)
+        };
+        let stated = self.causes[..self.current].iter().filter(|own| recap.states(&own.asked));
+        stated.min_by_key(|question| question.asked.grade == Severity::Deviation)
     }
 
     /// Chooses the picture for a line on the causes of `finding`, whose own messages are `diagram`.
@@ -183,13 +183,8 @@ impl Questions {
 }
 
 /// Returns the latest error that a mechanism has masked, unless the subject's story accounts for that.
-fn masked_error(
-    run: &Assessment<'_>,
-    subject: &Subject,
-    containment: Option<Containment>,
-) -> Option<Finding> {
-    let is_known = containment.is_some_and(|known| known != Containment::Unseen);
-    if !subject.steps().is_empty() || subject.story.is_some() && is_known {
+fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
+    if !subject.steps().is_empty() {
         return None;
     }
     let mut masked = contained(run.session, &[].into());
@@ -204,15 +199,6 @@ impl Lab {
     /// a fault that the first page has just left out.
     pub(crate) fn is_cause_withheld(&self) -> bool {
         self.why.questions.page > 0 && self.faults.len() > 1 && self.inquiry.is_some()
-    }
-
-    /// Returns what has contained the fault, if the first page is open and does not say so itself.
-    pub(crate) fn untold_containment(&self) -> Option<Containment> {
-        let Questions { recap, page, containment, .. } = &self.why.questions;
-        let is_told = self.explanation().is_some_and(|open| !open.finding.is_from_oracle());
-        // Without clients, it says nothing that no request has suffered.
-        let is_moot = *containment == Some(Containment::Unseen) && self.scene.clients == 0;
-        if is_told || is_moot || recap.is_some() || *page > 0 { None } else { *containment }
     }
 
     /// Lists the sentences of the open page that can be selected.

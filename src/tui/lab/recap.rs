@@ -1,6 +1,7 @@
 //! The steps of a walkthrough once more, within the chain of fault, error and failure.
 
-use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind};
+use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind, properties};
+use crate::lab::following::Topic;
 use crate::lab::subject::Subject;
 use crate::lab::text::narration::as_sentence;
 use crate::lab::text::values::ValueNames;
@@ -9,6 +10,7 @@ use crate::lab::walkthrough::{
     Containment, Fact, Link, Moment, Outcome, Verdict, Walkthrough, wording,
 };
 use crate::lab::{FaultStatus, Names, Seek, Session};
+use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Severity};
 use crate::sim::Instant;
 use crate::tui::overview::illustration::{Illustration, Still};
@@ -23,6 +25,12 @@ const ARRIVAL_HOPS: u64 = 3;
 pub(crate) struct Recap {
     pub question: String,
     pub entries: Vec<Entry>,
+    /// The property of the finding that an entry states, if one does.
+    pub property: Option<&'static str>,
+    /// Whether an entry states that requests have suffered.
+    pub has_outage: bool,
+    /// The formal name of the verdict's guarantee, in a sentence.
+    pub guarantee: Option<String>,
 }
 
 #[derive(Debug)]
@@ -43,35 +51,68 @@ impl Recap {
     pub fn of(
         run: &Assessment<'_>,
         subject: &Subject,
-        containment: Option<Containment>,
+        containment: Option<&Containment>,
     ) -> Option<Recap> {
         let story = subject.story.as_ref()?;
-        let failure =
-            run.current.failures.iter().find(|failure| {
-                failure.finding().is_none_or(|finding| !subject.is_earlier(finding))
-            });
-        let question = question(run, story, containment, failure.is_some());
-        let mut recap = Recap { question, ..Recap::default() };
+        let verdict = Verdict::of(run, None);
+        let id = story.occasion.fault.id;
+        let mut recap = Recap { question: format!("What has {id} done?"), ..Recap::default() };
         recap.add_faults(run, story);
+        if run.fault()?.activated.is_none() {
+            recap.add(Link::Error, &format!("none: the run is the same without {id}"), run.now);
+            return Some(recap);
+        }
+        recap.guarantee = verdict.and_then(|verdict| wording::formal(run.session, verdict));
         recap.add_steps(run.session, story);
-        recap.add_direct_error(run);
+        recap.add_direct_error(run, story);
+        if subject.is_cleared {
+            recap.add(
+                Link::Failure,
+                &format!("none of its own: {}", wording::cleared(id)),
+                run.now,
+            );
+            return Some(recap);
+        }
+        // Beside a repair, the harm of a fault that goes on would read as the repair's.
+        if !story.occasion.is_repair || run.other_fault().is_none() {
+            recap.add_harm(run, subject, story);
+        }
+        let has_failed = recap.entries.iter().any(|entry| entry.link == Link::Failure);
+        if let Some(containment) = containment {
+            let link = if has_failed { Link::Limit } else { Link::Containment };
+            let text = wording::containment(run.session, containment);
+            recap.add(link, &text, containment.evidence.at());
+        }
+        if recap.property.is_none() || subject.finding.is_none() && !story.is_unsafe {
+            let outcome = verdict.map(|verdict| verdict.outcome);
+            if let Some(question) = question(run, story, outcome, recap.entries.last()?.link) {
+                recap.question = question;
+            }
+        }
+        Some(recap)
+    }
+
+    /// Adds the violation and the failure that have come with the fault.
+    fn add_harm(&mut self, run: &Assessment<'_>, subject: &Subject, story: &Walkthrough) {
         // The steps may go on from the headline's violation to a client's failure.
         let finding = story.last_violation().or(subject.finding.as_ref());
         if let Some(finding) = finding.filter(|finding| !subject.is_earlier(finding)) {
-            recap.add_finding(run.session, story, finding);
+            self.add_finding(run.session, story, finding);
         }
-        if let Some(failure) = failure {
-            let mut failure = failure.clone();
-            if let FailureKind::Violation(latest) = failure.kind {
-                failure.kind = FailureKind::Violation(subject.in_place_of(latest));
-            }
-            recap.add_failure(run, &failure);
+        let mut failures = run.current.failures.iter();
+        let own = failures
+            .find(|failure| failure.finding().is_none_or(|finding| !subject.is_earlier(finding)));
+        let Some(mut failure) = own.cloned() else { return };
+        if let FailureKind::Violation(latest) = failure.kind {
+            failure.kind = FailureKind::Violation(subject.in_place_of(latest));
         }
-        if let Some(containment) = containment {
-            let link = if failure.is_some() { Link::Limit } else { Link::Containment };
-            recap.add(link, &wording::containment(run.session, containment), run.now);
-        }
-        Some(recap)
+        self.add_failure(run, &failure);
+    }
+
+    /// Returns whether the page states a finding, so that the result of its reruns belongs there.
+    pub fn states(&self, finding: &Finding) -> bool {
+        self.property == Some(finding.property)
+            || self.has_outage && Harm::of(finding).is_some_and(Harm::is_outage)
     }
 
     /// Returns the place of the first step, or else of the fault.
@@ -92,7 +133,7 @@ impl Recap {
         self.entries.push(Entry { link, text: sentence(text), at, illustration: None });
     }
 
-    /// Names the story's fault, and those that were active when it came.
+    /// Names the story's fault, and those that were active when it came. A repair has only its own.
     fn add_faults(&mut self, run: &Assessment<'_>, story: &Walkthrough) {
         let own = &story.occasion.fault;
         if run.session.fault_history(own.id).activated.is_none() {
@@ -101,7 +142,9 @@ impl Recap {
             return self.add(Link::Fault, &format!("{text} ({})", own.id), own.at);
         }
         let involved = run.faults.iter().rev().filter(|fault| {
-            fault.fault.id == own.id || fault.healed.is_none_or(|healed| healed > own.at)
+            let is_concurrent = fault.healed.is_none_or(|healed| healed > own.at);
+            fault.fault.id == own.id
+                || is_concurrent && fault.activated.is_some() && !story.occasion.is_repair
         });
         let ids: Vec<_> = involved.take(FAULTS_MAX).map(|fault| fault.fault.id).collect();
         if let Some((at, text)) = fault_descriptions::sequence(run.session, &ids, run.now) {
@@ -110,7 +153,7 @@ impl Recap {
     }
 
     /// Completes the chain if the steps go from the fault straight to the reaction or the failure.
-    fn add_direct_error(&mut self, run: &Assessment<'_>) {
+    fn add_direct_error(&mut self, run: &Assessment<'_>, story: &Walkthrough) {
         let opening = self
             .entries
             .iter()
@@ -119,14 +162,15 @@ impl Recap {
         if self.entries.get(place).is_some_and(|entry| entry.link == Link::Error) {
             return;
         }
-        let text = match run.direct_error() {
-            Some(error) => {
-                let error = assessment_text::error(run, &error);
-                let detail = error.details.first().map(|detail| format!(" ({detail})"));
-                error.title + &detail.unwrap_or_default()
-            }
-            None => "none: the fault is not activated yet".to_owned(),
-        };
+        // A crashed leader is missed as a leader, and not as one node of several.
+        let has_election = story.events.iter().any(|step| step.topic == Topic::Election);
+        let mut errors = run.current.errors.iter();
+        let leaderless = errors
+            .find(|error| has_election && error.finding().is_some_and(properties::is_no_leader));
+        let Some(error) = leaderless.cloned().or_else(|| run.direct_error()) else { return };
+        let error = assessment_text::error(run, &error);
+        let detail = error.details.first().map(|detail| format!(" ({detail})"));
+        let text = error.title + &detail.unwrap_or_default();
         let at = run.fault().map_or(run.now, AssessedFault::began);
         self.entries.insert(
             place,
@@ -138,7 +182,7 @@ impl Recap {
         for (number, step) in (1..).zip(&story.events) {
             // A long run forgets its oldest records, and a rewind brings them back.
             let mut rewound = None;
-            if present.record(step.record).is_none() {
+            if present.record(step.record()).is_none() {
                 let end = Instant(step.at.0 + ARRIVAL_HOPS * present.hop().0);
                 rewound.insert(present.clone()).seek(Seek::Time(end));
             }
@@ -154,6 +198,7 @@ impl Recap {
 
     /// Asks about the headline's finding, and adds what the steps leave unsaid about it.
     fn add_finding(&mut self, session: &Session, story: &Walkthrough, finding: &Finding) {
+        self.property = Some(finding.property);
         let said = statements::of(session, finding, &ValueNames::of_run(session));
         // A participant's finding is about its oldest transaction, which may be another.
         let is_blocked =
@@ -177,6 +222,10 @@ impl Recap {
     }
 
     fn add_failure(&mut self, run: &Assessment<'_>, failure: &Failure<'_>) {
+        match failure.finding() {
+            Some(finding) => _ = self.property.get_or_insert(finding.property),
+            None => self.has_outage = true,
+        }
         let text = assessment_text::failure(run, failure, &run.current.requests);
         let size = text.details.first().map(|size| format!(": {size}")).unwrap_or_default();
         let state =
@@ -202,22 +251,24 @@ const fn states_finding(fact: &Fact) -> bool {
     )
 }
 
+/// Returns a better question than what the fault has done, if the `last` line answers one.
 fn question(
     run: &Assessment<'_>,
     story: &Walkthrough,
-    containment: Option<Containment>,
-    has_failed: bool,
-) -> String {
+    outcome: Option<Outcome<'_>>,
+    last: Link,
+) -> Option<String> {
     let fault = story.occasion.fault.id;
-    if story.occasion.is_repair {
-        return format!("What has happened since {fault} was healed?");
-    }
-    match (Verdict::of(run, None).map(|verdict| verdict.outcome), containment) {
-        (_, Some(Containment::Unseen)) => format!("What has {fault} done?"),
-        (_, Some(_)) if has_failed => format!("What has {fault} done, and what limited the harm?"),
-        (_, Some(_)) => format!("How was {fault} contained?"),
-        (Some(Outcome::Stopped), _) => "Why have writes stopped?".to_owned(),
-        (Some(Outcome::Detected), _) => format!("How was {fault} detected?"),
-        _ => format!("What has {fault} done?"),
-    }
+    Some(match (last, outcome) {
+        _ if story.occasion.is_repair => {
+            format!("What has {fault} done, and what has healing done?")
+        }
+        (Link::Limit, _) => format!("What has {fault} done, and what limited the harm?"),
+        (Link::Containment, _) => format!("How was {fault} contained?"),
+        // The answer to these may be the other fault.
+        _ if run.other_fault().is_some() => return None,
+        (_, Some(Outcome::Stopped)) => "Why have writes stopped?".to_owned(),
+        (_, Some(Outcome::Detected)) => format!("How was {fault} detected?"),
+        _ => return None,
+    })
 }

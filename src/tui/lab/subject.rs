@@ -1,6 +1,7 @@
 //! The subject of the open run, as the user has last seen it.
 
 use super::Lab;
+use crate::causes::attribution::Blame;
 use crate::lab::assessment::Assessment;
 use crate::lab::following::Topic;
 use crate::lab::subject::Subject;
@@ -11,6 +12,11 @@ impl Lab {
         let told = self.pacing.narrator.narration.as_ref().map(|told| &told.walkthrough);
         let is_free = self.sets_own_pace() && !self.is_stopped();
         let mut subject = Subject::choose(run, if is_free { told } else { None }, shown);
+        if let Some(story) = subject.story.as_ref().filter(|story| !story.occasion.is_repair) {
+            let blame = self.blames().remove(&story.occasion.fault.id);
+            subject.is_cleared = run.failure().is_some()
+                && matches!(blame, Some(Blame::NotACause | Blame::NotNeeded));
+        }
         // A comparison stays with the finding on which it was opened.
         if self.other.is_some()
             && let Some(finding) = &mut subject.finding

@@ -12,6 +12,7 @@ use ratatui::widgets::{Block, BorderType, Widget};
 use unicode_width::UnicodeWidthStr;
 
 use crate::faults::{Class, TargetKind, Variant};
+use crate::lab::walkthrough::{Maxim, wording};
 use crate::sim::Address;
 use crate::sim::collections::SmallMap;
 use crate::tui::input::action;
@@ -22,7 +23,7 @@ use crate::tui::views::view_inputs::{Drawn, Pane, Selection};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top, wrapped};
-use crate::tui::widgets::styled_row::{clip, first_fit};
+use crate::tui::widgets::styled_row::{capitalised, clip, first_fit};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The columns that an item needs besides its title: the cursor, the letter and the gaps.
@@ -42,13 +43,15 @@ struct Layout {
     description_rows: u16,
     has_headings: bool,
     has_notice: bool,
+    has_maxim: bool,
     /// The blank rows above and below the variants.
     gap: u16,
 }
 
 impl Layout {
     fn within(room: u16, groups: &[&[Item]], width: usize) -> Layout {
-        let variants = || groups.iter().copied().flatten().map(|(_, variant)| variant);
+        let items = || groups.iter().copied().flatten();
+        let variants = || items().map(|(_, variant)| variant);
         let longest = variants().map(|variant| variant.title().width()).max().unwrap_or(0);
         let column_width = longest + ITEM_MARGIN;
         let columns =
@@ -71,12 +74,14 @@ impl Layout {
             description_rows: if reserve(described) { described } else { 0 },
             has_headings: groups.len() > 1 && reserve(1),
             has_notice: reserve(1),
+            has_maxim: items().any(|(class, _)| Maxim::of(class).is_some()) && reserve(1),
             gap: u16::from(reserve(2)),
         }
     }
 
     fn height(&self) -> u16 {
-        let titles = u16::from(self.has_headings) + u16::from(self.has_notice);
+        let titles =
+            u16::from(self.has_headings) + u16::from(self.has_notice) + u16::from(self.has_maxim);
         self.rows + self.description_rows + titles + 2 * self.gap + 2
     }
 }
@@ -130,8 +135,15 @@ pub(crate) fn draw(
     let (variants, rest) =
         split_top(split_top(rest, layout.gap).1, layout.rows + u16::from(layout.has_headings));
     draw_variants(&groups, selected, &layout, variants, &mut canvas, drawn);
+    let (description, rest) = split_top(split_top(rest, layout.gap).1, layout.description_rows);
     if layout.description_rows > 0 {
-        canvas.paragraph(split_top(rest, layout.gap).1, StyleRole::Text, chosen.summary);
+        canvas.paragraph(description, StyleRole::Text, chosen.summary);
+    }
+    if layout.has_maxim
+        && let Some(maxim) = Maxim::of(class)
+    {
+        let text = format!("{}.", capitalised(wording::maxim(maxim)));
+        canvas.paragraph(rest, StyleRole::Muted, &text);
     }
 }
 

@@ -51,23 +51,14 @@ pub(crate) fn error(run: &Assessment<'_>, error: &Error<'_>) -> Description {
         ErrorKind::Backlog { node, queued } => {
             Description::new(display_names::BACKLOG, [format!("{queued} messages at {node}")])
         }
-        ErrorKind::LostState(nodes) => {
+        ErrorKind::LostState(nodes, _) => {
             Description::new("lost disk state", [format!("at {}", names(nodes, 2))])
         }
-        ErrorKind::Direct(effect, nodes) => {
+        ErrorKind::Direct(effect, nodes, _) => {
             let (name, detail) = direct(run, *effect, nodes);
             Description::new(name, [detail])
         }
-        ErrorKind::AttemptedForgery(nodes) => {
-            Description::new("attempted forgery", [format!("by {}", names(nodes, 2))])
-        }
-        ErrorKind::FromEarlierFault => Description::new("from an earlier fault", []),
-        ErrorKind::Background => {
-            Description::new("delays or lost messages", ["no fault involved".to_owned()])
-        }
-        ErrorKind::Contention => {
-            Description::new("conflicts or overload", ["no fault involved".to_owned()])
-        }
+        ErrorKind::Unidentified => Description::new("not identified", []),
     };
     if error.is_over {
         text.details = vec![OVER.to_owned()];

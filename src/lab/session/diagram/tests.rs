@@ -349,7 +349,7 @@ fn a_wrong_clock_is_active_once_it_has_stamped_a_write() {
         assert_eq!(session.faults()[0].1, crate::lab::FaultStatus::Active, "{fault}");
         let run = Assessment::of(&session);
         let error = &run.current.errors[0].kind;
-        assert!(matches!(error, ErrorKind::Direct(FaultEffect::WrongClock, _)), "{error:?}");
+        assert!(matches!(error, ErrorKind::Direct(FaultEffect::WrongClock, ..)), "{error:?}");
     }
 }
 

@@ -222,7 +222,7 @@ pub(super) fn outvoted_lie(trace: &Trace<'_>) -> Events {
         let vote = trace.trigger(seen)?;
         let peers_value = instance.name(vote).filter(|it| it != own)?;
         let decided = instance.decisions(seen).find_map(|it| instance.quorum(it))?;
-        let decision = trace.session.record(decided.record)?;
+        let decision = trace.session.record(decided.record())?;
         let caught_up =
             instance.decisions(decision).find(|it| it.who == seen.who && it.what == decision.what);
         let fact = Fact::SeesOtherVote { own: *own, peer: vote.from, peers_value };
@@ -238,7 +238,7 @@ pub(super) fn proven_lie(trace: &Trace<'_>) -> Events {
         let lie = instance.lies().into_iter().next()?;
         let decided = instance.decisions(lie.last.record).find_map(|it| instance.quorum(it))?;
         let mut events = vec![instance.tell(&lie)?, decided, instance.proof(lie.last.record)?];
-        events.order_by_key(|it| it.record);
+        events.order_by_key(|it| it.record());
         Some(events)
     })
 }

@@ -71,12 +71,12 @@ fn unsafe_story(trace: &Trace<'_>, violation: &Finding) -> Events {
         // The fate of some other message would read as the cause.
         story(trace).filter(|events| !matches!(events[0].fact, Fact::Hit { .. }))
     })?;
-    events.retain(|event| event.record < end.id);
+    events.retain(|event| event.record() < end.id);
     events.truncate(EVENTS_MAX - 1);
     events.push(trace.event(end, Fact::Violates(Box::new(violation.clone())))?);
     if trace.fault.is_gray() && events.len() == 2 {
         events.extend(clients::health_check(trace, *trace.fault.targets.first()?, end));
-        events.order_by_key(|event| event.record);
+        events.order_by_key(|event| event.record());
     }
     Some(events)
 }
@@ -95,6 +95,10 @@ fn carrying_on(trace: &Trace<'_>) -> Events {
     let mut events = request.iter().flatten();
     if events.any(|event| matches!(event.fact, Fact::GivesUp { .. } | Fact::Rejected)) {
         return request;
+    }
+    // One instance that goes well would hide what elections do to the others.
+    if trace.cluster.leadership == Leadership::Stable && trace.since_fault().has_election() {
+        return None;
     }
     hits::decided_anyway(trace).or(request)
 }
@@ -131,7 +135,7 @@ fn crash_recovery(trace: &Trace<'_>) -> Events {
         Some(both) => both.into(),
         None => reaction(trace).unwrap_or_default(),
     };
-    events.retain(|event| event.record < healed);
+    events.retain(|event| event.record() < healed);
     events.truncate(room);
     events.extend(comeback);
     Some(events)
@@ -148,7 +152,7 @@ fn timing(trace: &Trace<'_>) -> Events {
 
 /// Tells the leader's last heartbeat before a suspicion, if it takes twice the usual interval.
 fn late_heartbeat(trace: &Trace<'_>, suspicion: &KeyEvent) -> Option<KeyEvent> {
-    let earlier = trace.all().up_to(trace.session.record(suspicion.record)?);
+    let earlier = trace.all().up_to(trace.session.record(suspicion.record())?);
     let beats = earlier.iter().filter(|record| {
         let EventKind::Fired { timer } = record.what else { return false };
         record.who.is_some_and(|node| trace.is_target(node))
@@ -221,7 +225,7 @@ fn partition(trace: &Trace<'_>) -> Events {
 /// Tells a write that the old leader tries to replicate, and never acknowledges.
 fn futile_write(trace: &Trace<'_>, failover: &Failover) -> Option<KeyEvent> {
     let mut earlier =
-        hits::all(trace).take_while(|hit| hit.message.record.id < failover.suspicion.record);
+        hits::all(trace).take_while(|hit| hit.message.record.id < failover.suspicion.record());
     let (hit, write) = earlier.find_map(|hit| {
         let request = trace.trigger(trace.session.record(hit.message.sent())?)?;
         let is_write = matches!(request.detail.asks(), Some(Op::Write { .. }));

@@ -6,6 +6,7 @@ use super::failover::abandoned_leader;
 use super::hits::{self, HITS_MAX, Hit};
 use super::{CANDIDATES_MAX, Events};
 use crate::faults::FaultSpec;
+use crate::lab::assessment::Leadership;
 use crate::lab::following::Topic;
 use crate::lab::session::request_log::Status;
 use crate::lab::walkthrough::fact::Harm;
@@ -18,6 +19,9 @@ use crate::sim::{
     Address, ClientReport, DecisionKind as D, DropReason, EventKind, Outcome, Record,
 };
 
+/// The `suffering` of a request that is served too late.
+const SLOW: u8 = 2;
+
 /// Ranks a finished request by how much its client has suffered.
 fn suffering(trace: &Trace<'_>, request: &Request<'_>) -> Option<u8> {
     let latency = request.end?.at.since(request.called.at);
@@ -26,8 +30,8 @@ fn suffering(trace: &Trace<'_>, request: &Request<'_>) -> Option<u8> {
         // A refusal may also be late, and is then neither a success nor a failure.
         Status::Slow if request.outcome == Some(Outcome::Refused) => None,
         Status::Ok => Some(u8::from(!request.retries.is_empty())),
-        Status::Slow => Some(2),
-        Status::Rejected | Status::TimedOut | Status::Abandoned => Some(3),
+        Status::Slow => Some(SLOW),
+        Status::Rejected | Status::TimedOut | Status::Abandoned => Some(SLOW + 1),
     }
 }
 
@@ -41,7 +45,15 @@ fn worst<'a>(trace: &'a Trace<'a>) -> Option<(Hit<'a>, &'a Request<'a>)> {
         let is_new = request.called.id > trace.fault.injected;
         Some(((suffering(trace, request)?, is_new, request.is_write), hit, request))
     });
-    let (_, hit, request) = ranked.min_by_key(|(rank, ..)| Reverse(*rank))?;
+    let ((suffered, ..), hit, request) = ranked.min_by_key(|(rank, ..)| Reverse(*rank))?;
+    // With another fault or an election in the way, the hit need not be what has held it up.
+    let course = trace.all().after(request.called).up_to(request.end?);
+    let is_disrupted = hit.message.is_between_nodes()
+        && trace.cluster.leadership == Leadership::Stable
+        && course.has_election();
+    if suffered >= SLOW && trace.has_rival || is_disrupted {
+        return None;
+    }
     Some((hit, request))
 }
 
@@ -51,7 +63,8 @@ fn ending(trace: &Trace<'_>, request: &Request<'_>) -> Option<KeyEvent> {
     let fact = match request.outcome {
         Some(Outcome::Read(_) | Outcome::Written) => {
             let without = trace.silent_targets(request.called, end);
-            Fact::Served { is_write: request.is_write, after, without }
+            let is_unharmed = suffering(trace, request) == Some(0);
+            Fact::Served { is_write: request.is_write, is_unharmed, after, without }
         }
         Some(_) => Fact::Rejected,
         None => {
@@ -73,7 +86,7 @@ fn retry_after(trace: &Trace<'_>, request: &Request<'_>, record: &Record) -> Opt
 
 /// Tells what becomes of a request after its `first` event: a node's timeout, a retry, and its end.
 fn course(trace: &Trace<'_>, first: KeyEvent, request: &Request<'_>) -> Events {
-    let start = trace.session.record(first.record)?;
+    let start = trace.session.record(first.record())?;
     let mut decisions = trace.all().after(start).up_to(request.end?).decisions();
     let timeout = decisions.find(|(record, decision)| {
         matches!(decision, D::TimesOut(..)) && trace.topic(record) == first.topic
@@ -83,7 +96,7 @@ fn course(trace: &Trace<'_>, first: KeyEvent, request: &Request<'_>) -> Events {
         events.extend(trace.event(record, Fact::Decision(decision)));
     }
     events.extend(retry_after(trace, request, start));
-    events.order_by_key(|event| event.record);
+    events.order_by_key(|event| event.record());
     Some(events)
 }
 
@@ -103,6 +116,9 @@ pub(super) fn pending_write(trace: &Trace<'_>) -> Events {
         if !request.is_write || request.end?.id < saved.id {
             return None;
         }
+        if trace.has_rival && suffering(trace, request)? >= SLOW {
+            return None;
+        }
         course(trace, trace.prompted(saved, Fact::WaitsForDisk)?, request)
     })
 }
@@ -115,7 +131,7 @@ pub(super) fn lost_response(trace: &Trace<'_>) -> Events {
     responses.take(CANDIDATES_MAX).find_map(|Hit { message, .. }| {
         let lost = trace.showing(message, Fact::LosesResponse { client: message.to });
         let request = trace.requests.get(lost.topic)?;
-        let attempt = request.retries.iter().find(|attempt| attempt.record.id > lost.record)?;
+        let attempt = request.retries.iter().find(|attempt| attempt.record.id > lost.record())?;
         let (repeated, decision) = trace.since_fault().decisions().find(|(record, decision)| {
             matches!(decision, D::IgnoresDuplicate | D::AppliesAgain)
                 && trace.topic(record) == lost.topic
@@ -147,7 +163,7 @@ pub(super) fn gray_failure(trace: &Trace<'_>) -> Events {
     let mut events = vec![first, ending(trace, request)?];
     events.extend(heartbeat(trace, node, record).or_else(|| retry_after(trace, request, record)));
     events.extend(health_check(trace, node, record));
-    events.order_by_key(|event| event.record);
+    events.order_by_key(|event| event.record());
     Some(events)
 }
 
@@ -202,6 +218,6 @@ pub(super) fn overload(trace: &Trace<'_>) -> Events {
     if let Some((record, waited)) = trace.given_up(overflow.record) {
         events.extend(trace.event(record, waited));
     }
-    events.order_by_key(|event| event.record);
+    events.order_by_key(|event| event.record());
     Some(events)
 }

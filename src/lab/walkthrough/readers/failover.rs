@@ -100,7 +100,7 @@ impl Failover {
             trace.all().after(missed).notes().find(|(record, note)| {
                 matches!(note, P::Decided { .. }) && trace.is_at_peer(record)
             })?;
-        if decided.id < takeover.record || trace.topic(decided) != takeover.topic {
+        if decided.id < takeover.record() || trace.topic(decided) != takeover.topic {
             return None;
         }
         let without = trace.silent_targets(missed, decided);

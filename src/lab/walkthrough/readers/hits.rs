@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use super::{CANDIDATES_MAX, Events};
 use crate::lab::assessment::FaultEffect;
 use crate::lab::following::Topic;
-use crate::lab::trace_queries::exchanges;
+use crate::lab::session::conflicts::claim;
+use crate::lab::trace_queries::{exchanges, topics};
 use crate::lab::walkthrough::fact::Harm;
 use crate::lab::walkthrough::trace::{Message, Trace};
 use crate::lab::walkthrough::{Fact, KeyEvent};
@@ -75,7 +76,7 @@ fn harm(trace: &Trace<'_>, message: Message<'_>, claims: &mut Claims) -> Option<
             (took.0 > LATE_HOPS * trace.session.hop().0).then_some(Harm::Late(took))
         }
         (EventKind::Delivered { .. }, E::ConflictingMessages) if is_outbound => {
-            let (instance, value) = claim(trace, message)?;
+            let (instance, value) = claim(trace.session.facts(), message.detail)?;
             let key = (message.from, message.detail.kind.name, instance);
             let (other, sent, told) =
                 *claims.entry(key).or_insert((message.to, message.sent(), value));
@@ -89,19 +90,27 @@ fn harm(trace: &Trace<'_>, message: Message<'_>, claims: &mut Claims) -> Option<
     }
 }
 
-/// Returns the instance of agreement that a vote or a proposal is about, and the value that it gives.
-fn claim(trace: &Trace<'_>, message: Message<'_>) -> Option<(Vec<u64>, u64)> {
-    if let Some(claim) = message.facts().claim {
-        return Some((message.detail.values[..claim.instance_fields].to_vec(), claim.value));
-    }
-    let proposal = (trace.session.facts().proposal)(message.detail)?;
-    Some((vec![proposal.epoch, proposal.sequence], proposal.digest))
-}
-
-/// Returns the hit that best explains a node's reaction: the longest delay before it, or else the
-/// last hit on one of that node's messages, and if possible on a proposal.
+/// Returns the hit that best explains a node's timeout: the longest delay, or else the last hit on
+/// a message to that node, and if possible on a proposal. It has to be part of that very wait.
 pub(super) fn before(trace: &Trace<'_>, reaction: &KeyEvent) -> Option<KeyEvent> {
-    let earlier = all(trace).take_while(|hit| hit.message.record.id < reaction.record);
+    let timer = topics::trigger(trace.session, reaction.record())?;
+    let armed = timer.because.first()?.id();
+    let mut arrivals = trace.all().up_to(timer).arrived();
+    let heard =
+        arrivals.rfind(|message| message.to == reaction.who && trace.is_target(message.from));
+    let silent_since = heard.map_or(armed, |message| message.record.id.min(armed));
+    let is_awaited = |hit: &Hit<'_>| {
+        let Message { record, to, .. } = hit.message;
+        if to == reaction.who {
+            return record.id >= silent_since;
+        }
+        // What the suspect does not get in time, it does not answer in time.
+        let is_probe =
+            trace.cluster.only_detects && timer.because.iter().any(|cause| cause.id() == record.id);
+        is_probe || matches!(hit.harm, Harm::Late(_)) && trace.is_target(to) && record.id >= armed
+    };
+    let earlier = all(trace).take_while(|hit| hit.message.record.id < reaction.record());
+    let earlier = earlier.filter(is_awaited);
     let best = earlier.max_by_key(|hit| {
         let delay = if let Harm::Late(took) = hit.harm { took.0 } else { 0 };
         let Message { from, to, .. } = hit.message;

@@ -42,7 +42,7 @@ pub(super) fn forked_log(trace: &Trace<'_>) -> Events {
     trace.conflicts().find_map(|[first, second]| {
         let ((one, slot, peers_value), (other, _, value)) = (side(first)?, side(second)?);
         let mut events =
-            if one.record < other.record { vec![one, other] } else { vec![other, one] };
+            if one.record() < other.record() { vec![one, other] } else { vec![other, one] };
         let fact = Fact::CommitsOther { slot, value, peer: first.who?, peers_value };
         events.push(trace.event(second, fact)?.about(events[1].topic));
         Some(events)

@@ -73,7 +73,7 @@ fn undone_write(trace: &Trace<'_>, read: &Record) -> Events {
 fn stale_leader(trace: &Trace<'_>, read: &Record) -> Events {
     let Failover { old, suspicion, takeover, result } = Failover::find(trace)?;
     let is_served_by_old = trace.trigger(read).is_some_and(|response| response.from == old);
-    (is_served_by_old && result.record < read.id).then(|| vec![suspicion, takeover, result])
+    (is_served_by_old && result.record() < read.id).then(|| vec![suspicion, takeover, result])
 }
 
 /// A node restarts with an empty disk, and its vote elects a leader that lacks a confirmed write.

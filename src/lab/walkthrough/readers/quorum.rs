@@ -26,7 +26,7 @@ pub(super) fn largest_side(trace: &Trace<'_>, at: Instant) -> Option<Vec<Address
 /// The running nodes try to go on, find that they are too few, and leave a request unanswered.
 pub(super) fn lost_quorum(trace: &Trace<'_>) -> Events {
     let [attempt, lack] = failed_attempt(trace)?;
-    let (gave_up, waited) = trace.given_up(trace.session.record(lack.record)?)?;
+    let (gave_up, waited) = trace.given_up(trace.session.record(lack.record())?)?;
     // In a crash loop, other nodes would be running while the sentence is still on the screen.
     if trace.session.lives().any(|(at, ..)| at > attempt.at) {
         return None;
@@ -39,6 +39,12 @@ pub(super) fn lost_quorum(trace: &Trace<'_>) -> Events {
 pub(super) fn failed_attempt(trace: &Trace<'_>) -> Option<[KeyEvent; 2]> {
     let needed = trace.cluster.voting.as_ref().filter(|voting| voting.spare() > 0)?.needed;
     let running = largest_side(trace, trace.fault.onset).filter(|side| side.len() < needed)?;
+    // If the quorum was lost before, this fault has not taken it away.
+    let earlier = Instant(trace.fault.onset.0.saturating_sub(1));
+    let voters = trace.cluster.voting.iter().flat_map(|voting| &voting.voters);
+    if voters.filter(|node| trace.is_running(**node, earlier)).count() < needed {
+        return None;
+    }
     let mut records = trace.since_fault();
     if let Some(healed) = trace.fault.healed {
         records.0 = &records.0[..records.0.partition_point(|record| record.at < healed)];
@@ -50,7 +56,7 @@ pub(super) fn failed_attempt(trace: &Trace<'_>) -> Option<[KeyEvent; 2]> {
         Some((record, decision)) => trace.event(record, timeout_fact(decision))?,
         None => hits::all(trace).find(|hit| running.contains(&hit.message.from))?.event(trace),
     };
-    let first = trace.session.record(attempt.record)?;
+    let first = trace.session.record(attempt.record())?;
     let later = records.after(first);
     let call = later.lost().find(|message| message.from == attempt.who && message.to.is_node());
     let call = call.map_or(first, |message| message.record);
@@ -59,6 +65,13 @@ pub(super) fn failed_attempt(trace: &Trace<'_>) -> Option<[KeyEvent; 2]> {
     }
     let reply = later.arrived().find(|message| message.to == attempt.who && message.from.is_node());
     let reply = reply.map_or(call, |message| message.record);
-    let lack = trace.event(reply, Fact::LacksQuorum { running, needed })?.about(attempt.topic);
+    let voters = trace.cluster.voting.iter().flat_map(|voting| &voting.voters);
+    let is_split = voters.filter(|node| trace.is_running(**node, reply.at)).count() > running.len();
+    let fact = if is_split {
+        Fact::NoSideHasQuorum { needed }
+    } else {
+        Fact::LacksQuorum { running, needed }
+    };
+    let lack = trace.event(reply, fact)?.about(attempt.topic);
     Some([attempt, lack])
 }

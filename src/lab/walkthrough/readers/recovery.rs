@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{CANDIDATES_MAX, Events, detectors};
 use crate::faults::FaultSpec;
-use crate::lab::assessment::FaultEffect;
+use crate::lab::assessment::{Evidence, FaultEffect};
 use crate::lab::walkthrough::fact::{Comeback, Missed};
 use crate::lab::walkthrough::trace::{Records, Trace};
 use crate::lab::walkthrough::{Fact, KeyEvent};
@@ -75,9 +75,9 @@ impl Return<'_> {
             .extend(self.decision(&end, |kind| matches!(kind, D::StepsDown(_) | D::LeaseExpires)));
         events.extend(self.decision(&end, |kind| matches!(kind, D::Discards { .. })));
         events.push(end);
-        events.order_by_key(|event| event.record);
+        events.order_by_key(|event| event.record());
         let comes_back = KeyEvent {
-            record: self.start.id,
+            evidence: Evidence::of(self.start),
             at: self.start.at,
             who: self.node,
             topic: events[0].topic,

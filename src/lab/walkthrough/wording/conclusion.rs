@@ -1,87 +1,94 @@
-//! The two lines with which a walkthrough ends: its verdict, and what to learn from it.
+//! The line beneath a verdict: what keeps it from being misread, or else what to learn from it.
 
-use crate::faults::{Change, FaultSpec};
+use crate::faults::{self, Change, Effect, FaultSpec};
 use crate::lab::assessment::{AssessedFault, Assessment, FaultEffect};
 use crate::lab::text::{fault_descriptions, findings};
 use crate::lab::tour::Tour;
-use crate::lab::walkthrough::{Assumption, Outcome, Verdict, Walkthrough};
-use crate::oracles::display_names::for_property;
-use crate::sim::{CorruptionSite, CrashDurability};
+use crate::lab::walkthrough::{Assumption, Maxim, Outcome, Verdict, Walkthrough};
+use crate::sim::{CorruptionSite, FaultId, ProcessState};
 
-pub(crate) fn verdict(verdict: Verdict<'_>) -> String {
-    // The papers' labels, such as `(AC1)`, are not introduced here.
-    let title = for_property(verdict.guarantee).guarantee;
-    let guarantee = title.split(" (").next().unwrap_or(title);
-    let guarantee = if guarantee.starts_with("no ") {
-        format!("\"{guarantee}\"")
-    } else {
-        guarantee.to_owned()
-    };
-    let is_lucky = verdict.caveat.is_some();
-    match verdict.outcome {
-        Outcome::Latent => format!("no effect so far: {guarantee} holds"),
-        Outcome::Tolerated if is_lucky => format!("unharmed in this run: {guarantee} holds so far"),
-        Outcome::Delayed | Outcome::Lagging(_) if is_lucky => {
-            format!("delayed, but safe in this run: {guarantee} holds")
-        }
-        Outcome::Unblocked if is_lucky => {
-            format!("writes have stopped, but {guarantee} holds in this run")
-        }
-        Outcome::Tolerated => format!("tolerated: {guarantee} holds"),
-        Outcome::Delayed => format!("tolerated, with delays: {guarantee} holds"),
-        Outcome::Lagging(node) => format!("serving, but {node} falls behind: {guarantee} holds"),
-        Outcome::Recovered => format!("recovered, and safe: {guarantee} holds"),
-        Outcome::Degraded => format!("degraded, but safe: {guarantee} holds"),
-        Outcome::Stopped => format!("stopped, but safe: {guarantee} holds"),
-        Outcome::Blocked => format!("stopped, but safe: {guarantee} holds, and keys stay locked"),
-        Outcome::Unblocked => {
-            format!("safe, and keys are unlocked: {guarantee} holds. New writes fail")
-        }
-        Outcome::Stalled => format!("stalled: {guarantee} does not hold for now"),
-        Outcome::Resumed => format!("recovered: {guarantee} holds again"),
-        Outcome::Detected => format!("detected: {guarantee} holds"),
-        Outcome::Unnoticed => "not detected yet: no peer suspects the crashed node".to_owned(),
-        Outcome::Mistaken => format!("a running node is suspected, but {guarantee} holds"),
-        Outcome::Undetected { is_monitored: false } => {
-            format!("undetected outage: {guarantee} covers only crashes")
-        }
-        Outcome::Undetected { is_monitored: true } => {
-            "detected by the monitor, not by phi. Requests still fail".to_owned()
-        }
-        Outcome::Unsafe(_) => format!("unsafe: {guarantee} is violated"),
-        Outcome::AlreadyUnsafe(_) => format!("unsafe earlier: {guarantee} was violated"),
-    }
-}
-
-/// Returns the line beneath the verdict. What keeps the verdict from being misread comes first.
+/// `is_cleared` is whether a rerun has had the same failures without the walkthrough's fault.
 pub(crate) fn remark(
     run: &Assessment<'_>,
     walkthrough: &Walkthrough,
     verdict: Verdict<'_>,
+    is_cleared: bool,
 ) -> Option<String> {
     let tour = Tour::of(run.session)?;
-    let fault = run.faults.iter().find(|fault| fault.fault.id == walkthrough.occasion.fault.id)?;
+    let fault = run.fault()?;
+    let id = fault.fault.id;
     let is_repair = walkthrough.occasion.is_repair;
-    if fault.activated.is_none() && fault.healed.is_none() {
-        return Some(awaited(run, fault));
-    }
     let is_limit = walkthrough.experiment == Some(&tour.beyond);
-    let line = match (verdict.outcome, verdict.caveat, walkthrough.experiment) {
+    let is_harmed = !verdict.outcome.is_calm() || run.failure().is_some();
+    let line = match (verdict.outcome, verdict.caveat, run.other_fault()) {
+        (Outcome::Latent(_), ..) if fault.healed.is_none() => return awaited(run, fault),
+        (Outcome::Latent(_), ..) => return Some(format!("{id} ended before it had any effect")),
         (Outcome::AlreadyUnsafe(_), ..) if is_repair => "healing a fault does not undo a violation",
+        _ if is_cleared => return Some(cleared(id)),
         (Outcome::Unsafe(finding), ..) if !walkthrough.is_unsafe => {
             return Some(findings::headline(&run.session.evidence(finding)));
         }
-        _ if fault.activated.is_none() => {
-            return Some(format!("{} ended before it had any effect", fault.fault.id));
-        }
         (_, Some(assumption), _) if !is_limit => caveat(assumption),
-        (.., Some(experiment)) if tour.has_default_settings(run.session) => &experiment.principle,
-        _ if is_repair && run.active_fault().is_some() => "another fault is still active",
-        (Outcome::Recovered | Outcome::Resumed, ..) if is_repair => return None,
-        _ if is_repair => "the fault is gone, but its errors are not",
-        _ => distinction(run, fault),
+        (.., Some(other)) if is_repair || is_harmed && !walkthrough.is_unsafe => {
+            return Some(format!("{} is still active", other.fault.id));
+        }
+        _ if is_repair && verdict.outcome.is_calm() => return None,
+        _ if is_repair => "the fault is gone, but the harm is not",
+        _ => return lesson(run, walkthrough, verdict),
     };
     Some(line.to_owned())
+}
+
+pub(crate) fn cleared(fault: FaultId) -> String {
+    format!("the run has its failures without {fault} too")
+}
+
+/// Says what a fault has shown.
+fn lesson(run: &Assessment<'_>, story: &Walkthrough, verdict: Verdict<'_>) -> Option<String> {
+    let fault = run.fault()?;
+    if let Some(crashes) = crash_loop(run, fault) {
+        return Some(crashes);
+    }
+    if let Some(experiment) = story.experiment
+        && Tour::offered(run.session).is_some_and(|tour| tour.has_default_settings(run.session))
+    {
+        return Some(experiment.principle.clone());
+    }
+    if let Some(own) = Maxim::of(faults::class(&fault.fault.spec))
+        && own.is_shown_by(&story.events)
+    {
+        return Some(maxim(own).to_owned());
+    }
+    let is_outlived = verdict.outcome == Outcome::Recovered && fault.healed.is_none();
+    is_outlived.then(|| format!("{} is still active", fault.fault.id))
+}
+
+/// Names a node of the fault that has crashed again and again.
+fn crash_loop(run: &Assessment<'_>, fault: &AssessedFault) -> Option<String> {
+    if fault.effect != FaultEffect::NodesDown || fault.healed.is_some() {
+        return None;
+    }
+    let node = fault.targets.iter().find(|node| {
+        let crashes = run.session.lives().filter(|(at, who, state)| {
+            *at >= fault.onset && who == *node && *state == ProcessState::Down
+        });
+        crashes.count() > 1
+    })?;
+    Some(format!("{node} is in a crash loop: it restarts, and crashes again"))
+}
+
+pub(crate) const fn maxim(maxim: Maxim) -> &'static str {
+    match maxim {
+        Maxim::StaleReturn => "a node that returns with stale state has to catch up",
+        Maxim::Silence => "if messages get lost, silence does not say what work was done",
+        Maxim::SlowOrCrashed => "a timeout cannot tell a slow node from a crashed one",
+        Maxim::LooksHealthy => "a gray node fails requests, yet looks healthy to a ping",
+        Maxim::TwoStories => "a Byzantine node can tell its peers different things",
+        Maxim::LooksValid => "corrupt data looks valid until something checks it",
+        Maxim::CommonCause => "one cause hits all the nodes that share it, at the same time",
+        Maxim::QuorumSide => "no node is broken, but only a side with a quorum may decide",
+        Maxim::Retries => "no node is broken, but retries add to an overload",
+    }
 }
 
 const fn caveat(assumption: Assumption) -> &'static str {
@@ -100,58 +107,18 @@ const fn caveat(assumption: Assumption) -> &'static str {
     }
 }
 
-/// Says what sets a fault's class apart. That is true of the class, whatever this run has done.
-fn distinction(run: &Assessment<'_>, fault: &AssessedFault) -> &'static str {
-    use FaultEffect as E;
-    use FaultSpec as F;
-    let has_quorum = run.cluster.voting.as_ref().is_some_and(|voting| voting.spare() > 0);
-    match (fault.fault.spec.inner(), fault.effect) {
-        _ if fault.is_gray() => "a gray node fails requests, yet looks healthy to a ping",
-        (F::Correlated { .. }, _) if fault.targets.len() == 1 => {
-            "one cause hits a whole failure domain, which here is one node"
-        }
-        (F::Correlated { .. }, _) => "one cause hits all the nodes that share it, at the same time",
-        (F::Partition { .. }, _) if has_quorum => {
-            "no node is broken, but only a side with a quorum may decide"
-        }
-        (F::Partition { .. }, _) => "no node is broken, but a partition looks like a crash",
-        (F::Config { .. }, _) | (_, E::WrongSettings) => {
-            "no hardware is broken: the fault came with a change"
-        }
-        (F::CrashRecovery { disk: CrashDurability::Wiped, .. }, _) => {
-            "the node returns, but has forgotten all that it stored"
-        }
-        (F::CrashRecovery { .. }, _) => "the node returns with stale state, and has to catch up",
-        (F::FullDisk { .. }, _) => "a node that cannot store a write must not acknowledge it",
-        (F::Withhold { .. }, _) => "a Byzantine node can choose which peers hear from it",
-        (_, E::NodesDown) => "after a crash-stop, the node never returns by itself",
-        (_, E::Paused) => "a paused node looks crashed, but resumes with its old beliefs",
-        (_, E::LostOutbound | E::LostInbound | E::LostBothWays | E::DroppedRequests) => {
-            "if messages get lost, silence does not say what work was done"
-        }
-        (_, E::DelayedMessages | E::DelayedRequests) => {
-            "a timeout cannot tell a slow node from a crashed one"
-        }
-        (_, E::WrongClock) => "a wrong clock harms only what relies on the time",
-        (_, E::PendingWrites) => "a node that waits for its disk can still look alive",
-        (_, E::UnsyncedWrites) => "a write that is not on disk is lost in the next crash",
-        (_, E::StaleData | E::CorruptData) => "corrupt data looks valid until something checks it",
-        (_, E::ConflictingMessages) => "a Byzantine node can tell its peers different things",
-        (_, E::FalseMessages | E::ReplayedMessages) => {
-            "a Byzantine node can send what a correct one never would"
-        }
-        (_, E::ExtraLoad) => "no node is broken, but retries can make an overload worse",
-    }
-}
-
 /// Says what a fault that has not acted is waiting for.
-fn awaited(run: &Assessment<'_>, fault: &AssessedFault) -> String {
+fn awaited(run: &Assessment<'_>, fault: &AssessedFault) -> Option<String> {
     use FaultEffect as E;
     use FaultSpec as F;
     if fault.is_armed || fault.targets.is_empty() && fault.effect != E::ExtraLoad {
-        return fault_descriptions::broke(run.session, &fault.fault);
+        return Some(fault_descriptions::broke(run.session, &fault.fault));
     }
     let who = fault_descriptions::names(&fault.targets, 1);
+    let is_signed = run.session.scene().switches.contains(&("signatures", true));
+    if is_signed && fault.effect == E::FalseMessages {
+        return Some(format!("{who} cannot alter an order that others have signed"));
+    }
     let event = match (fault.fault.spec.inner(), fault.effect) {
         (F::Leak { .. }, _) => format!("a request once {who} is short of memory"),
         (F::FlipBit { place: CorruptionSite::Disk, .. }, _) => {
@@ -165,14 +132,18 @@ fn awaited(run: &Assessment<'_>, fault: &AssessedFault) -> String {
         (F::ChannelOmission { .. } | F::SlowLink { .. }, _) => {
             "a message on the faulty link".to_owned()
         }
-        (F::EarlyAnswer { .. }, _) | (_, E::PendingWrites) => format!("{who} to write to disk"),
+        (F::EarlyAnswer { .. } | F::FullDisk { .. }, _) | (_, E::PendingWrites) => {
+            format!("{who} to write to disk")
+        }
         (F::Config { change: Change::NoSync, .. }, _) | (_, E::UnsyncedWrites) => {
             format!("{who} to crash after a write")
         }
         (_, E::LostOutbound) => format!("a message from {who} that it can drop"),
-        (_, E::LostInbound | E::LostBothWays | E::DelayedMessages | E::NodesDown | E::Paused) => {
+        (F::Correlated { effect: Effect::Poison, .. } | F::Config { .. }, E::NodesDown)
+        | (_, E::LostInbound | E::LostBothWays | E::DelayedMessages) => {
             format!("{who} to receive a message")
         }
+        (_, E::NodesDown | E::Paused) => return None,
         (_, E::WrongClock) => format!("{who} to rely on the clock"),
         (_, E::DroppedRequests | E::DelayedRequests | E::StaleData) => {
             format!("a client's request to {who}")
@@ -184,5 +155,5 @@ fn awaited(run: &Assessment<'_>, fault: &AssessedFault) -> String {
         (_, E::ExtraLoad) => "the clients' next request".to_owned(),
         (_, E::WrongSettings) => format!("{who} to use the changed setting"),
     };
-    format!("the fault waits for {event}")
+    Some(format!("the fault waits for {event}"))
 }

@@ -1,26 +1,24 @@
 //! What has contained a fault, and what a defence has changed.
 
+use super::list;
 use crate::lab::Session;
 use crate::lab::text::findings::leader_title;
-use crate::lab::walkthrough::{Containment, Reading};
+use crate::lab::walkthrough::{Containment, Mechanism, Reading};
 use crate::mechanisms;
 use crate::oracles::finding::{format_count, format_rounded};
 
 /// Words a containment so that it can follow the word "contained".
-pub(crate) fn containment(session: &Session, containment: Containment) -> String {
-    use Containment as C;
-    let text = match containment {
+pub(crate) fn containment(session: &Session, containment: &Containment) -> String {
+    use Mechanism as C;
+    let text = match &containment.by {
         C::Failover => {
             return format!(
                 "by failover: the other nodes go on under a new {}",
                 leader_title(session)
             );
         }
-        C::Quorum { others, needed } => {
-            return format!(
-                "by the quorum: it needs {}, with {others} unaffected",
-                format_count(needed, "node")
-            );
+        C::Quorum { without } => {
+            return format!("by the quorum: the other nodes decide without {}", list(without));
         }
         C::MatchingVotes { needed } => {
             return format!("by the quorum: a value is decided only with {needed} matching votes");
@@ -29,22 +27,15 @@ pub(crate) fn containment(session: &Session, containment: Containment) -> String
         C::Fencing => "by the fencing token: a write with an old one is rejected",
         C::Overlap => "by quorum overlap: the read meets a replica that has the write",
         C::MajorityOfOrders => "by relaying: the lieutenants compare what each was told",
-        C::Signatures => "by signatures: a node cannot alter what another has signed",
         C::StoredValue => "by stable storage: the new ballot adopts the value on disk",
-        C::ChosenValue => "by replication: the value is chosen, and other nodes know it",
         C::LoggedVote => "by the log on disk: the vote outlasts the crash",
         C::Termination => "by the termination protocol: the participants decide alone",
         C::Deduplication => "by the idempotency key: the retry is not applied a second time",
         C::Retry => "by retries: clients time out, try again, and are served",
         C::OtherReplica => "by retries and replication: another node serves the client",
-        C::RoundDeadline => "by the round's deadline: the others decide without what is missing",
-        C::Patience => "by the detector's margin: it allows for a few late or lost messages",
         C::CatchUp => "by replication: the other nodes have kept what was missed",
         C::RandomPeers => "by redundancy: with random peers, an update has many paths",
         C::Refutation => "by the suspicion timeout, which leaves time for a refutation",
-        C::SpareCapacity => "by spare capacity: the nodes handle the extra requests",
-        C::SpareTime => "by a margin of time: no client times out, despite the delay",
-        C::Unseen => "by no mechanism that the trace shows: no request has suffered yet",
     };
     text.to_owned()
 }

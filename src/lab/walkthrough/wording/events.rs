@@ -2,7 +2,7 @@
 
 use super::{doing, list};
 use crate::lab::Session;
-use crate::lab::assessment::properties;
+use crate::lab::assessment::{Leadership, properties};
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{decisions, findings};
 use crate::lab::walkthrough::fact::{Comeback, Defeat, Harm, Missed};
@@ -32,8 +32,13 @@ fn violation(session: &Session, finding: &Finding) -> String {
 }
 
 /// Words an event, without a capital or a full stop.
-#[expect(clippy::too_many_lines, reason = "one sentence for each fact")]
 pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
+    let statement = statement(session, event);
+    if event.fact.is_aside() { format!("meanwhile, {statement}") } else { statement }
+}
+
+#[expect(clippy::too_many_lines, reason = "one sentence for each fact")]
+fn statement(session: &Session, event: &KeyEvent) -> String {
     use Fact as F;
     let (who, terms) = (event.who, &session.scenario().protocol.entry().words);
     let written = |value: &u64| session.names().value(*value);
@@ -49,9 +54,10 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
             format!("client {who} gives up on its request after {}", format_rounded(*after))
         }
         F::Retries => format!("{who} gets no response in time, so it sends the request again"),
-        F::Served { is_write, after, without } => format!(
-            "{who}'s {} is served after {}{}",
+        F::Served { is_write, is_unharmed, after, without } => format!(
+            "{who}'s {} is {} {}{}",
             if *is_write { "write" } else { "read" },
+            if *is_unharmed { "still served in" } else { "served after" },
             format_rounded(*after),
             lacking(without)
         ),
@@ -80,9 +86,9 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
             format!("the peers learn that {member} is alive, and stop suspecting it")
         }
         F::KeepsLeader { leader } => {
-            format!("{leader}'s heartbeats still arrive, so it stays leader")
+            format!("{leader}'s heartbeats arrive, so it stays leader")
         }
-        F::AnswersPing => format!("{who} answers the monitor's ping, so it counts as healthy"),
+        F::AnswersPing => format!("{who} answers a ping, so the monitor calls it healthy"),
         F::RaisesAlarm { member } => format!("the monitor reports {member} as unhealthy"),
         F::LosePower { domain, nodes } if nodes.len() == 1 => {
             format!("a power cut stops all of {domain}, which has only {}", list(nodes))
@@ -114,7 +120,7 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
         }
         F::FillsQueue => format!("work arrives faster than {who} handles it, and its queue fills"),
 
-        F::ComesBack { how, missed } => comeback(who, *how, *missed),
+        F::ComesBack { how, missed } => comeback(session, who, *how, *missed),
         F::MakesUp { missed, source, after } => {
             let what = match missed {
                 Missed::Commits { .. } if *source != who => format!("with the log of {source}"),
@@ -160,6 +166,9 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
         }
         F::LacksQuorum { running, needed } => {
             format!("only {} can vote, but a quorum needs {needed} nodes", list(running))
+        }
+        F::NoSideHasQuorum { needed } => {
+            format!("no side of the partition has the {needed} nodes of a quorum")
         }
         F::LeavesView => format!("{who} sees no decision in time, and asks for the next leader"),
         F::Replicates { slot, value, to } => {
@@ -350,7 +359,7 @@ pub(crate) fn sentence(session: &Session, event: &KeyEvent) -> String {
         }
         F::DropsRequest { client } => format!("{who} drops a request from client {client}"),
         F::HearsHeartbeat { member } => {
-            format!("{member}'s heartbeat still arrives, so its phi stays low")
+            format!("{member}'s heartbeat arrives, so its phi stays low")
         }
         F::GivesUpUnnoticed { member } => {
             format!("client {who} gives up on a request, yet no peer suspects {member}")
@@ -422,7 +431,7 @@ fn hit(session: &Session, sent: EventId, [from, to]: [Address; 2], harm: Harm) -
     }
 }
 
-fn comeback(who: Address, how: Comeback, missed: Missed) -> String {
+fn comeback(session: &Session, who: Address, how: Comeback, missed: Missed) -> String {
     let returns = match how {
         Comeback::Restart => "restarts",
         Comeback::EmptyDisk => "restarts with an empty disk",
@@ -432,6 +441,10 @@ fn comeback(who: Address, how: Comeback, missed: Missed) -> String {
     };
     let lacks = if how == Comeback::EmptyDisk { "and lacks" } else { "but has missed" };
     let arrears = match missed {
+        // A chain's cards count blocks, whose heights are not the numbers of its commits.
+        Missed::Commits { .. } if session.facts().leadership == Leadership::Rotating => {
+            format!("{lacks} the latest blocks")
+        }
         Missed::Commits { first, last } if first == last => format!("{lacks} commit {last}"),
         Missed::Commits { first, last } => format!("{lacks} commits {first} to {last}"),
         Missed::Keys(_) | Missed::Data if how == Comeback::EmptyDisk => {

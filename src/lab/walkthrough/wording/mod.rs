@@ -5,10 +5,12 @@
 mod conclusion;
 mod defences;
 mod events;
+mod guarantees;
 
-pub(crate) use conclusion::{remark, verdict};
+pub(crate) use conclusion::{cleared, maxim, remark};
 pub(crate) use defences::{containment, reading};
 pub(crate) use events::sentence;
+pub(crate) use guarantees::{formal, verdict};
 
 use crate::lab::text::fault_descriptions;
 use crate::sim::Address;

@@ -1,56 +1,95 @@
-//! Compares the moment at which a fault stops being latent with a run that lacks the fault.
+//! Holds the moment at which a fault stops being latent to a separate run that lacks the fault.
 
 use super::{Run, Tally, all_variants, in_every_protocol, share};
+use crate::lab::{FaultStatus, Session};
+use crate::sim::rng::mix;
+use crate::sim::{Address, EventId, EventKind, FaultId, Input, Instant, Span};
 
-use crate::lab::Session;
-use crate::sim::{Address, EventId, EventKind, Instant, Span};
+type Event<'a> = (Instant, Option<Address>, &'a EventKind);
 
-/// Lists what has happened from the record `first` on, apart from the fault's own records.
-fn events(session: &Session, first: EventId) -> Vec<(Instant, Option<Address>, &EventKind)> {
-    let records = (first.0..session.next_record().0).filter_map(|id| session.record(EventId(id)));
-    let others = records.filter(|it| {
-        !matches!(
-            it.what,
+/// Lists what has happened since a time, apart from timers and the faults' own records.
+fn events(session: &Session, since: Instant) -> Vec<Event<'_>> {
+    let mut events = Vec::new();
+    for id in session.memory_begins().0..session.next_record().0 {
+        let record = session.record(EventId(id)).expect("it is in memory");
+        let is_own = matches!(
+            record.what,
             EventKind::Injected(_)
                 | EventKind::Pulled { .. }
                 | EventKind::Healed(_)
-                | EventKind::Switched { .. }
-        )
-    });
-    others.map(|it| (it.at, it.who, &it.what)).collect()
+                | EventKind::Corrupted { .. }
+                | EventKind::Fired { .. }
+        );
+        if record.at >= since && !is_own {
+            events.push((record.at, record.who, &record.what));
+        }
+    }
+    events
+}
+
+/// Returns whether a run differs from the same run without a fault, up to its latest record.
+fn differs(with: &Session, fault: FaultId, since: Instant) -> bool {
+    let mut plan = with.journal().to_vec();
+    plan.retain(|timed| !matches!(timed.input, Input::Inject(id, _) if id == fault));
+    let now = with.newest_records().next().expect("a record").at;
+    let mut without = with.replanned(plan);
+    without.advance_to(now, u64::MAX);
+    let own = events(with, since);
+    let others = events(&without, since);
+    // The run may have stopped among the events of one instant.
+    !others.starts_with(&own) || others.get(own.len()).is_some_and(|(at, ..)| *at < now)
+}
+
+/// Runs for up to a second, or until the newest fault is active. Returns whether it is, and whether
+/// it has made a difference.
+fn observe(mut session: Session) -> (bool, bool) {
+    let (fault, _) = session.faults().pop().expect("a fault");
+    let end = session.clock() + Span::secs(1);
+    while session.activation_of(fault.id).is_none() && !session.advance_to(end, 1) {}
+    (session.activation_of(fault.id).is_some(), differs(&session, fault.id, fault.at))
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_latent_fault_has_changed_nothing() {
-    let (mut tally, mut wrong, mut latent) = (Tally::default(), Vec::new(), 0);
-    for (name, variant) in share(in_every_protocol(&all_variants())) {
-        let mut run = Run::open(name, 1, &mut tally);
-        let mut without = run.lab().session().clone();
-        let first = without.next_record();
-        if !run.inject(variant, 0) {
+fn a_fault_is_active_exactly_when_the_run_differs_without_it() {
+    let mut tally = Tally::default();
+    let mut wrong = Vec::new();
+    let mut counts = [0, 0];
+    let variants = all_variants();
+    let cases: Vec<_> = (1..).zip(in_every_protocol(&variants)).collect();
+    for (seed, (name, variant)) in share(cases) {
+        let draw = |purpose: u64, below: u64| mix(mix(seed) ^ purpose) % below;
+        let mut run = Run::open(name, seed, &mut tally);
+        if draw(1, 3) == 0 {
+            run.inject(variants[draw(2, variants.len() as u64) as usize], draw(3, 3) as u16);
+            run.advance(draw(4, 300));
+        }
+        if !run.inject(variant, draw(5, 3) as u16) {
             continue;
         }
-        let mut with = run.lab().session().clone();
-        // The keys for extra load also limit the nodes' capacity, which is no part of the fault.
-        let is_same_system = with.scene().switches.iter().all(|it| it.0 != "bulkhead");
-
-        for wait in [20, 40, 140, 800] {
-            let until = with.clock() + Span::millis(wait);
-            with.advance_to(until, u64::MAX);
-            if !is_same_system
-                || with.faults().iter().any(|it| with.activation_of(it.0.id).is_some())
-            {
-                break;
-            }
-            without.advance_to(until, u64::MAX);
-            latent += 1;
-            // An activation shows with the next record.
-            if !events(&without, first).starts_with(&events(&with, first)) {
-                wrong.push(format!("{} at {until}", run.name));
-                break;
-            }
+        let (is_active, has_changed) = observe(run.lab().session().clone());
+        counts[usize::from(is_active)] += 1;
+        if is_active != has_changed {
+            wrong.push(format!("{}: active is {is_active}", run.name));
         }
     }
-    assert!(latent > 0 && wrong.is_empty(), "{latent}: {wrong:#?}");
+    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert!(counts.iter().all(|count| *count > 0), "{counts:?}");
+}
+
+#[test]
+fn a_fault_that_the_trace_only_mentions_stays_latent() {
+    let mut tally = Tally::default();
+    // A general that never writes, a participant with one peer, and a bit that nothing reads.
+    for (name, keys) in
+        [("generals-steady", "2r"), ("two-phase-commit-steady", "6e"), ("steady", "6k")]
+    {
+        let mut run = Run::open(name, 1, &mut tally);
+        run.advance(500);
+        run.aim_at(3);
+        run.press(keys);
+        run.advance(1_500);
+        assert_eq!(run.lab().faults[0].1, FaultStatus::Dormant, "{name}");
+        assert_eq!(observe(run.lab().session().clone()), (false, false), "{name}");
+    }
 }

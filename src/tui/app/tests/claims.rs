@@ -79,10 +79,10 @@ fn failures(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
 }
 
 fn state(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
-    let (since, fault) = (seen.since(), seen.newest_fault());
+    let since = seen.since();
     let harmed = seen.count(since, Fate::Slow) + seen.count(since, Fate::Failed) + seen.overdue();
     let is_unharmed = harmed + seen.bad_reads(since) + lost_orders(seen) == 0;
-    let active = fault.filter(|fault| fault.healed.is_none());
+    let active = seen.active_fault();
     let silence = |only_writes: bool| {
         let served = seen.finished(Instant::ZERO).filter(|it| it.2 != Fate::Failed);
         let served = served.filter(|it| !only_writes || matches!(it.0.op, Op::Write { .. }));
@@ -178,11 +178,8 @@ fn nodes(run: &Assessment<'_>, seen: &Witness, found: &mut Contradictions) {
             ErrorKind::Outage(Outage::Required(nodes) | Outage::Nodes(nodes)) => {
                 nodes.iter().all(is_crashed)
             }
-            ErrorKind::Direct(..) | ErrorKind::AttemptedForgery(_) => {
-                seen.newest_fault().is_some_and(|it| it.has_acted && it.healed.is_none())
-            }
-            ErrorKind::Background | ErrorKind::Contention => {
-                seen.faults.values().all(|fault| !fault.has_acted)
+            ErrorKind::Direct(..) => {
+                seen.faults.values().any(|fault| fault.has_acted && fault.healed.is_none())
             }
             _ => true,
         };

@@ -148,7 +148,7 @@ impl Frame {
                 self.0[0].matches("uorum ").count() < 2 && seen.protocol == "quorum-store";
             found.unless(is_store || self.has(&format!("quorum {needed}")), "the quorum is drawn");
         }
-        let is_blamed = seen.newest_fault().is_some_and(|fault| fault.is_blamed);
+        let is_blamed = seen.latest_fault().is_some_and(|fault| fault.is_blamed);
         let is_denied = self.has("no other node") || self.has("No other node");
         found.unless(!(is_blamed && is_denied), "a suspicion is not denied");
     }

@@ -153,6 +153,10 @@ impl<'a> Run<'a> {
         is_accepted
     }
 
+    fn aim_at(&mut self, node: u16) {
+        self.lab().aim = Selection::Member(Address::Node(node));
+    }
+
     fn heal(&mut self) {
         self.lab().heal_all();
         self.name.push_str(", healed");

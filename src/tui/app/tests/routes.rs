@@ -6,9 +6,7 @@ use crate::causes::Confirmed;
 use crate::causes::attribution::Blame;
 use crate::lab::Seek;
 use crate::lab::assessment::Assessment;
-use crate::oracles;
 use crate::oracles::client_harm::Harm;
-use crate::oracles::progress::eventual_accuracy;
 use crate::share::share;
 use crate::sim::rng::mix;
 use crate::sim::{Address, Instant};
@@ -167,15 +165,6 @@ fn no_failure_leaves_the_lanes() {
             }
             run.advance(1_500);
             let name = run.name.clone();
-            // This property only asks that false suspicions end, so a report forgets them when they do.
-            let accuracy = eventual_accuracy::KIND.property;
-            let verdicts = run.lab().session().verdicts();
-            if verdicts
-                .iter()
-                .any(|own| own.property == accuracy && own.state == oracles::State::Held)
-            {
-                seen.retain(|property| *property != accuracy);
-            }
             let assessment = Assessment::of(run.lab().session());
             let lanes = assessment.failure_lanes();
             let found: Vec<_> =

@@ -41,38 +41,38 @@ fn expected(scenario: &str) -> (Expected, Expected, &'static str) {
     use Proof::{Client, Decision, Note, Violation};
     let gives_up = Client(|it| matches!(it, ClientReport::GaveUp { .. }));
     let stops = (gives_up, "gives up", "Stopped, but safe");
-    let forks = (Violation("agreement"), "decides", "Unsafe: agreement");
+    let forks = (Violation("agreement"), "decides", "Unsafe: two honest nodes");
     let tolerates = |proof, words| (proof, words, "Tolerated");
     let decides = Note(|it| matches!(it, P::Decided { .. }));
     match scenario.trim_end_matches("-steady") {
         "steady" => (tolerates(Note(|it| matches!(it, P::Role { role: Role::Leader, .. })), "wins term"),
-            (Violation("state machine safety"), "commits", "Unsafe: state machine safety"), "agreement holds"),
+            (Violation("state machine safety"), "commits", "Unsafe: two honest nodes"), "no two honest nodes disagree"),
         "multi-paxos" => (tolerates(Decision(|it| matches!(it, D::RecoversLog { .. })), "promises report"),
             stops, "tolerated"),
         "paxos" => (tolerates(Decision(|it| matches!(it, D::Adopts { .. })), "must propose"),
-            (Violation("agreement"), "have been chosen", "Unsafe: agreement"), ""),
+            (Violation("agreement"), "have been chosen", "Unsafe: two nodes"), ""),
         "primary-backup" => (tolerates(Decision(|it| matches!(it, D::RejectsStaleLeader(_))), "rejects"),
             stops, "tolerated"),
         "quorum-store" => (
             tolerates(Proof::ReadResponse, "A read"),
-            (Violation("no lost update"), "is lost", "Unsafe: \"no lost update\""), "\"no lost update\" holds"),
+            (Violation("no lost update"), "is lost", "Unsafe: a confirmed write"), "no confirmed write is lost"),
         "pbft" => (tolerates(Decision(|it| matches!(it, D::SeesConflictingVote(_))), "cannot count"),
-            forks, "agreement holds"),
+            forks, "no two honest nodes disagree"),
         "tendermint" => (tolerates(Note(|it| matches!(it, P::Accuses { .. })), "proof against n1"),
-            forks, "agreement holds"),
-        "hotstuff" => (tolerates(decides, "certified"), stops, "agreement holds"),
+            forks, "no two honest nodes disagree"),
+        "hotstuff" => (tolerates(decides, "certified"), stops, "no two nodes disagree"),
         "generals" => (tolerates(decides, "2 for attack and 1 for retreat"),
-            (Violation("IC1"), "retreats", "Unsafe: agreement"), "agreement holds"),
+            (Violation("IC1"), "retreats", "Unsafe: two loyal generals"), "no two loyal generals disagree"),
         "two-phase-commit" => (
             (Note(|it| matches!(it, P::TransactionEnded { commit: true, .. })), "commits too", "Recovered, and safe"),
             (Decision(|it| matches!(it, D::StaysInDoubt(_))), "remain in doubt", "Stopped, but safe"), "keys are unlocked"),
         "three-phase-commit" => (
             (Decision(|it| matches!(it, D::Terminates { .. })), "PreCommit", "Safe, and keys are unlocked"),
-            (Violation("AC1 agreement"), "and commits", "Unsafe: atomicity"), "keys stay locked"),
+            (Violation("AC1 agreement"), "and commits", "Unsafe: a transaction"), "keys stay locked"),
         "gossip" => (tolerates(Note(|it| matches!(it, P::Holds(_))), "All 66 running"),
-            (Violation("integrity"), "forged value", "Unsafe: integrity"), "integrity holds"),
+            (Violation("integrity"), "forged value", "Unsafe: a false value"), "no false value"),
         "swim" => (tolerates(Note(|it| *it == P::Trusts(Address::Node(1))), "no member suspects n1"),
-            (Violation("accuracy"), "n1 dead", "Unsafe: accuracy"), "accuracy holds"),
+            (Violation("accuracy"), "n1 dead", "Unsafe: a live node"), "no live node is declared dead"),
         _ => ((Decision(|it| it == D::PhiExceeded(Address::Node(2))), "passes the threshold", "Detected"),
             (gives_up, "gives up", "Undetected"), "detected by the monitor"),
     }

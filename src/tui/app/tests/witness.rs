@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::lab::Session;
 use crate::sim::{
-    Address, CallId, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, Op,
+    Address, CallId, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Input, Instant, Op,
     Outcome, ProcessState, ProtocolEvent, Record, Role, Slot, Span,
 };
 
@@ -41,7 +41,7 @@ pub struct Fault {
     pub healed: Option<Instant>,
     pub targets: BTreeSet<Address>,
     pub has_acted: bool,
-    can_be_uncited: bool,
+    is_cited: bool,
     /// Whether a node that was not faulty blamed a target while this fault was active.
     pub is_blamed: bool,
     pub has_alert: bool,
@@ -58,6 +58,8 @@ pub struct Witness {
     open: BTreeMap<u64, usize>,
     pub attempt_timeouts: Vec<Instant>,
     pub faults: BTreeMap<FaultId, Fault>,
+    /// The fault that was last injected or repaired.
+    latest: Option<FaultId>,
     primitives: BTreeMap<EventId, FaultId>,
     pub stopped: BTreeMap<Address, ProcessState>,
     /// The nodes that last said that they lead, and have not crashed since.
@@ -85,15 +87,16 @@ impl Witness {
         for id in self.next..session.next_record().0 {
             self.observe(session.record(EventId(id)).expect("the session keeps each record"));
         }
-        // The trace cites a delay only when it is over, and a setting seldom. So the session may name a
-        // record of a target instead. `activation_tests` compares that with a run without the fault.
-        for (id, fault) in self.faults.iter_mut().filter(|it| it.1.can_be_uncited) {
-            let Some(record) = session.activation_of(*id).and_then(|it| session.record(it)) else {
-                continue;
-            };
-            let to = if let EventKind::Sent { to, .. } = record.what { Some(to) } else { None };
-            fault.has_acted |=
-                record.who.into_iter().chain(to).any(|it| fault.targets.contains(&it));
+        // One trace cannot show whether a fault has acted. `activation_tests` compares two.
+        for (id, fault) in &mut self.faults {
+            fault.has_acted = session.fault_history(*id).activated.is_some();
+        }
+        for timed in session.past_inputs() {
+            match timed.input {
+                Input::Inject(id, _) => self.latest = Some(id),
+                Input::Heal(id) if self.faults[&id].has_acted => self.latest = Some(id),
+                _ => {}
+            }
         }
         (self.next, self.now) = (session.next_record().0, session.clock());
     }
@@ -117,13 +120,6 @@ impl Witness {
                     self.corrupting.extend(nodes.clone());
                 }
                 self.fault(*fault).targets.extend(nodes);
-                self.fault(*fault).can_be_uncited |= !matches!(
-                    **primitive,
-                    FaultPrimitive::Lie { .. }
-                        | FaultPrimitive::Corrupt { .. }
-                        | FaultPrimitive::Omit { .. }
-                        | FaultPrimitive::Power { .. }
-                );
                 self.primitives.insert(record.id, *fault);
                 return;
             }
@@ -131,7 +127,7 @@ impl Witness {
         }
         for cause in &record.because {
             if let Some(fault) = self.primitives.get(&cause.id()).copied() {
-                self.fault(fault).has_acted = true;
+                self.fault(fault).is_cited = true;
             }
         }
         match (&record.what, record.who) {
@@ -158,7 +154,7 @@ impl Witness {
 
     fn acting_on(&mut self, node: Address) -> impl Iterator<Item = &mut Fault> {
         let faults = self.faults.values_mut();
-        faults.filter(move |it| it.has_acted && it.healed.is_none() && it.targets.contains(&node))
+        faults.filter(move |it| it.is_cited && it.healed.is_none() && it.targets.contains(&node))
     }
 
     fn on_report(&mut self, record: &Record, report: &ClientReport) {
@@ -274,16 +270,21 @@ impl Witness {
         Some((all - self.stopped.len(), needed))
     }
 
-    /// Returns the start of the period that is assessed: the injection of the newest unhealed
-    /// fault, or else of the newest fault, or else five seconds ago.
+    /// Returns the start of the period that is assessed: the injection of the latest fault, or else
+    /// five seconds ago.
     pub fn since(&self) -> Instant {
-        self.newest_fault().map_or(Instant(self.now.0.saturating_sub(5_000_000)), |it| it.injected)
+        self.latest_fault().map_or(Instant(self.now.0.saturating_sub(5_000_000)), |it| it.injected)
     }
 
-    pub fn newest_fault(&self) -> Option<&Fault> {
+    pub fn latest_fault(&self) -> Option<&Fault> {
+        self.faults.get(&self.latest?)
+    }
+
+    /// Returns the newest unhealed fault. One that stays latent gives way to one that acts.
+    pub fn active_fault(&self) -> Option<&Fault> {
         let unhealed = || self.faults.values().filter(|fault| fault.healed.is_none());
         let acting =
             unhealed().rfind(|it| it.has_acted || self.now.since(it.injected) <= Span::millis(500));
-        acting.or(unhealed().next_back()).or(self.faults.values().next_back())
+        acting.or(unhealed().next_back())
     }
 }

@@ -94,6 +94,9 @@ fn error(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     let Some(chain) = chain else {
         return match shown {
             Some((_, text)) => (text, Vec::new()),
+            None if run.fault().is_some_and(|fault| fault.activated.is_some()) => {
+                ("not identified".to_owned(), Vec::new())
+            }
             None => ("none: the fault is not activated yet".to_owned(), Vec::new()),
         };
     };
@@ -167,7 +170,9 @@ fn failure(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
 /// Says that nothing has failed, if that is so.
 pub(super) fn no_failure_line(lab: &Lab) -> Option<String> {
     let run = Assessment::with_scene(lab.session(), &lab.scene);
-    run.failure().is_none().then(|| no_failure(&run, lab.chains.first()).0)
+    // A recap says by itself what has masked its fault.
+    let chain = if lab.why.questions.open_recap().is_some() { None } else { lab.chains.first() };
+    run.failure().is_none().then(|| no_failure(&run, chain).0)
 }
 
 /// Says that attempts timed out although no request has failed.
@@ -208,13 +213,10 @@ fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
         );
         return (none, vec![(None, text)]);
     }
-    let is_masked = match chain {
-        Some(chain) => {
-            let lasts = run.session.panel().stands(chain.finding.property, chain.finding.subject);
-            !lasts && chain.finding.grade == Severity::Deviation && !chain.containment.is_empty()
-        }
-        None => run.fault().is_some_and(|fault| fault.activated.is_some()),
-    };
+    let is_masked = chain.is_some_and(|chain| {
+        let lasts = run.session.panel().stands(chain.finding.property, chain.finding.subject);
+        !lasts && chain.finding.grade == Severity::Deviation && !chain.containment.is_empty()
+    });
     let is_masked = is_masked && run.violation().is_none();
     let name = if is_masked { "none so far: the fault is masked" } else { "none so far" };
     let since =

@@ -11,10 +11,11 @@ use ratatui::layout::Rect;
 use crate::causes::{CauseAnalysis, Progress};
 use crate::lab::Names;
 use crate::lab::text::narration::as_sentence;
-use crate::lab::walkthrough::{Link, wording};
+use crate::lab::walkthrough::Link;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::UP_DOWN;
 use crate::tui::lab::Lab;
+use crate::tui::lab::questions::Sentence;
 use crate::tui::lab::remedy_search::NO_FIX;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::footer::Footer;
@@ -46,29 +47,24 @@ fn draw_details(context: &Context<'_>, lab: &Lab, body: Rect, canvas: &mut Canva
     scroll::draw(&rows, (first, &context.hints().hint(&UP_DOWN)), body, canvas);
 }
 
-/// Lists the lines beneath the sentences, which say what has become of an error. They have no evidence.
-fn closing_lines(lab: &Lab, has_failure: bool) -> Vec<(Link, String)> {
-    let mut lines = Vec::new();
-    if let Some(containment) = lab.untold_containment() {
-        let link = if has_failure { Link::Limit } else { Link::Containment };
-        lines.push((link, wording::containment(lab.session(), containment)));
+/// Returns the line that says that nothing has failed, if the sentences leave that open.
+fn closing_line(lab: &Lab, sentences: &[Sentence<'_>]) -> Option<String> {
+    if sentences.iter().any(|sentence| sentence.link == Link::Failure) {
+        return None;
     }
-    if !has_failure && let Some(text) = causal_chain_sections::no_failure_line(lab) {
-        lines.push((Link::Failure, text));
+    let mut text = causal_chain_sections::no_failure_line(lab)?;
+    if sentences.iter().any(|sentence| sentence.link == Link::Containment) {
+        text.push_str(": the fault is masked");
     }
-    for (_, text) in &mut lines {
-        *text = as_sentence(text, &Names::default());
-    }
-    lines
+    Some(as_sentence(&text, &Names::default()))
 }
 
 /// Draws the sentences, and returns the row after them. `►` marks the deciding one.
 fn draw_sentences(lab: &Lab, selected: usize, body: Rect, canvas: &mut Canvas<'_>) -> u16 {
     let sentences = lab.sentences();
-    let closing =
-        closing_lines(lab, sentences.iter().any(|sentence| sentence.link == Link::Failure));
+    let closing = closing_line(lab, &sentences);
     let own = sentences.iter().map(|sentence| (sentence.link, sentence.text));
-    let lines = own.chain(closing.iter().map(|(link, text)| (*link, text.as_str())));
+    let lines = own.chain(closing.as_deref().map(|text| (Link::Failure, text)));
     let x = body.x + GUTTER as u16;
     let mut y = body.y;
     let mut previous = None;
@@ -79,6 +75,7 @@ fn draw_sentences(lab: &Lab, selected: usize, body: Rect, canvas: &mut Canvas<'_
             Link::Limit => ("LIMITED", StyleRole::Contained),
             Link::Error => ("ERROR", StyleRole::Error),
             Link::Reaction => ("REACTION", StyleRole::Muted),
+            Link::Then => ("THEN", StyleRole::Muted),
             Link::Containment => ("CONTAINED", StyleRole::Contained),
             Link::Failure => ("FAILURE", StyleRole::Failure),
         };
@@ -176,7 +173,9 @@ pub(crate) fn draw(
         return draw_details(context, lab, body, &mut canvas);
     };
     let top = draw_sentences(lab, selected, body, &mut canvas) + 1;
-    let closing = conclusion(context, lab).into_iter();
+    let guarantee = questions.open_recap().and_then(|recap| recap.guarantee.as_ref());
+    let guarantee = guarantee.map(|text| (StyleRole::Muted, as_sentence(text, &Names::default())));
+    let closing = guarantee.into_iter().chain(conclusion(context, lab));
     let wrap =
         |(style, text)| spans::paragraph(style, &context.theme.tell(text), body.width.into());
     let closing: Vec<_> = closing.flat_map(wrap).collect();
@@ -283,8 +282,8 @@ mod tests {
         let mut buf = Buffer::empty(area);
         draw::draw(&state, area, &mut buf);
         let drawn: String = buf.content.iter().map(ratatui::buffer::Cell::symbol).collect();
-        assert!(drawn.contains("CONTAINED By the quorum"), "{drawn}");
-        assert!(drawn.contains("FAILURE   None so far: the fault is masked"), "{drawn}");
+        assert!(drawn.contains("delayed message (from n1)"), "{drawn}");
+        assert!(drawn.contains("none so far") && !drawn.contains("masked"), "{drawn}");
     }
 
     #[test]

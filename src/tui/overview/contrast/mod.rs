@@ -5,6 +5,7 @@ pub(crate) mod results;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::headline::walkthrough::verdict_word;
 use super::headline::{Headline, sentence};
 use super::illustration::Illustration;
 use super::side_by_side::{self, Lane, put_fitting};
@@ -38,8 +39,8 @@ pub(crate) struct Contrast {
 pub(crate) struct Side {
     moment: Moment,
     illustration: Illustration,
-    /// The word for its verdict, if the usual one for its state would hide what it has achieved.
-    achievement: Option<&'static str>,
+    /// The word for its verdict, if that says more than the usual one for its state.
+    word: Option<(&'static str, StyleRole)>,
     pub shift: Option<Shift>,
 }
 
@@ -51,23 +52,30 @@ pub(crate) enum Shift {
     Later(FaultId),
 }
 
-fn achievement(run: &Assessment<'_>) -> Option<&'static str> {
-    let fault = run.active_fault()?;
+fn word(run: &Assessment<'_>) -> Option<(&'static str, StyleRole)> {
+    let fault = run.fault()?;
     let verdict = Verdict::of(run, None)?;
-    match verdict.outcome {
+    let is_detected =
+        fault.is_gray() && fault.healed.is_none() && fault.noticed_by_monitor().is_some();
+    let achieved = match verdict.outcome {
         Outcome::Unsafe(_) => None,
-        Outcome::Tolerated | Outcome::Delayed if verdict.caveat.is_none() => Some("TOLERATED"),
         Outcome::Unblocked => Some("UNLOCKED"),
-        _ if fault.is_gray() && fault.noticed_by_monitor().is_some() => Some("DETECTED"),
-        _ if run.state == State::Recovered => Some("SERVING"),
+        outcome if is_detected && !outcome.is_calm() => Some("DETECTED"),
+        // Evidence against a liar is beside the point, which is that its lies have done no harm.
+        Outcome::Tolerated | Outcome::Delayed
+            if run.state == State::Exposed && verdict.caveat.is_none() =>
+        {
+            Some("TOLERATED")
+        }
         _ => None,
-    }
+    };
+    achieved.map(|word| (word, StyleRole::Leader)).or_else(|| verdict_word(run, verdict))
 }
 
 impl Side {
     pub fn of(run: &Assessment<'_>, moment: Moment) -> Side {
         let illustration = Illustration::of_moment(run.session, &moment);
-        Side { moment, illustration, achievement: achievement(run), shift: None }
+        Side { moment, illustration, word: word(run), shift: None }
     }
 
     fn caption(&self, summary: &RunSummary<'_>) -> String {
@@ -75,7 +83,7 @@ impl Side {
         let time = summary.when(self.moment.at);
         let Some(event) = &self.moment.event else { return format!("At {time}:") };
         let is_later = session
-            .record(event.record)
+            .record(event.record())
             .is_some_and(|record| record.at + session.hop() < self.moment.at);
         let preposition = if is_later { "By" } else { "At" };
         format!("{preposition} {time}: {}", sentence(&wording::sentence(session, event)))
@@ -87,8 +95,8 @@ impl Side {
         {
             return None;
         }
-        if let Some(word) = self.achievement {
-            return Some((word.to_owned(), StyleRole::Leader));
+        if let Some((word, ink)) = self.word {
+            return Some((word.to_owned(), ink));
         }
         let headline = Headline::read(summary);
         Some((headline.word, headline.ink))

@@ -3,7 +3,7 @@
 use crate::lab::assessment::Assessment;
 use crate::lab::session::request_log::Counts;
 use crate::lab::tour::Comparison;
-use crate::lab::walkthrough::{Reading, Verdict, wording};
+use crate::lab::walkthrough::{Outcome, Reading, Verdict, wording};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::finding::format_count;
 
@@ -45,6 +45,10 @@ pub(crate) fn of(
         return Some(lines);
     }
     let own = Verdict::of(&runs[0], None)?;
+    // The verdict on a latent fault would hide what the change has done about an earlier one.
+    if matches!(own.outcome, Outcome::Latent(_)) && runs[0].other_fault().is_some() {
+        return None;
+    }
     let other = Verdict::of(&runs[1], Some(own.guarantee))?;
     Some([own, other].map(wording::verdict))
 }

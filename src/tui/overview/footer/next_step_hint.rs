@@ -8,7 +8,7 @@ use crate::tui::input::{command::Command, keymap::Keymap};
 use crate::lab::Origin;
 use crate::lab::assessment::{AssessedFault, State};
 use crate::lab::text::statements::stale_leader_question;
-use crate::oracles::Subject;
+use crate::oracles::{Finding, Subject};
 use crate::sim::FaultId;
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
@@ -64,7 +64,7 @@ pub(crate) enum TourStep {
     Heal,
     Recover,
     Compare(&'static Comparison),
-    /// The run has become unsafe, and its comparison has been seen.
+    /// The run has become unsafe or has not recovered, and its comparison has been seen.
     Restart,
     /// Both experiments, or a class and its defence, are over, and nothing else has been tried since.
     Done,
@@ -107,10 +107,14 @@ pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Ke
             (String::new(), format!("{} is healed. The next experiment follows.", it.fault.id))
         }
         (Some(TourStep::Compare(it)), _) => (keymap.key(Action::Compare), it.hint.clone()),
-        (Some(TourStep::Restart), _) => (
-            keymap.key(Action::Again),
-            "Healing does not undo a violation. Restart to try the next class.".to_owned(),
-        ),
+        (Some(TourStep::Restart), _) => {
+            let reason = if summary.assessment.all_findings().any(Finding::is_safety) {
+                "Healing does not undo a violation."
+            } else {
+                "The cluster has not recovered."
+            };
+            (keymap.key(Action::Again), format!("{reason} Restart to try the next class."))
+        }
         (Some(TourStep::Done), _) => return untried_class(summary, selected, &|it| keymap.key(it)),
         _ => return usual(),
     };

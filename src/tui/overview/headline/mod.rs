@@ -51,7 +51,12 @@ impl Headline {
             }
             _ => word(run),
         };
-        let usual = Headline { word: word.to_owned(), ink: style(run), says: explanation(summary) };
+        let mut usual =
+            Headline { word: word.to_owned(), ink: style(run), says: explanation(summary) };
+        if run.state == State::Tolerated && walkthrough::is_lucky(run) {
+            "UNHARMED".clone_into(&mut usual.word);
+            usual.ink = StyleRole::Active;
+        }
         walkthrough::headline(summary, &usual).unwrap_or(usual)
     }
 

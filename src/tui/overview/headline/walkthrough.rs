@@ -2,7 +2,7 @@
 
 use super::{Headline, dated, sentence};
 use crate::faults;
-use crate::lab::assessment::{AssessedFault, Assessment, State};
+use crate::lab::assessment::{Assessment, State};
 use crate::lab::text::fault_descriptions;
 use crate::lab::walkthrough::{Outcome, Verdict, Walkthrough, wording};
 use crate::tui::overview::focus::{Narration, Stage};
@@ -31,16 +31,9 @@ pub(in crate::tui) fn earlier(summary: &RunSummary<'_>) -> Option<Vec<String>> {
 /// Replaces the `usual` headline, if there is a walkthrough.
 pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Headline> {
     let (Narration { walkthrough, stage }, run) = (summary.narration?, &summary.assessment);
-    let (mut headline, verdict) = (usual.clone(), Verdict::of(run, None));
-    let is_lucky = verdict.is_some_and(|verdict| verdict.caveat.is_some());
-    if is_lucky && run.state == State::Tolerated {
-        "UNHARMED".clone_into(&mut headline.word);
-        headline.ink = StyleRole::Active;
-    }
+    let mut headline = usual.clone();
     // Above a node that is still down, RECOVERED would read as its restart.
-    if run.state == State::Recovered
-        && run.active_fault().is_some_and(|fault| is_failover(run, fault))
-    {
+    if run.state == State::Recovered && is_failed_over(run) {
         "FAILOVER".clone_into(&mut headline.word);
     }
     match *stage {
@@ -51,18 +44,87 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
                 None => opening(summary, walkthrough),
             };
             headline.says = [latest, String::new()];
-            if let Some(word) = interim_word(run, walkthrough) {
+            if let Some(word) = interim_word(run) {
                 word.clone_into(&mut headline.word);
                 headline.ink = StyleRole::Active;
             }
         }
-        Stage::Verdict | Stage::Past => headline.says = conclusion(summary, walkthrough, verdict?),
+        Stage::Verdict | Stage::Past => {
+            let verdict = Verdict::of(run, None)?;
+            headline.says = conclusion(summary, walkthrough, verdict);
+            if let Some((word, ink)) = verdict_word(run, verdict) {
+                word.clone_into(&mut headline.word);
+                headline.ink = ink;
+            }
+        }
     }
     Some(headline)
 }
 
-fn is_failover(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
-    fault.has_hit_leader && run.cluster.has_stable_leader(run.session)
+/// Returns whether the fault breaks an assumption of the protocol. It is then not tolerated, whatever
+/// the run does.
+pub(super) fn is_lucky(run: &Assessment<'_>) -> bool {
+    run.occasion.is_some() && Verdict::of(run, None).is_some_and(|verdict| verdict.caveat.is_some())
+}
+
+fn is_failed_over(run: &Assessment<'_>) -> bool {
+    run.fault().is_some_and(|fault| fault.healed.is_none() && fault.has_hit_leader)
+        && run.cluster.has_stable_leader(run.session)
+}
+
+/// Returns the verdict in one word, unless the state has a more precise one, such as NO QUORUM.
+pub(in crate::tui) fn verdict_word(
+    run: &Assessment<'_>,
+    verdict: Verdict<'_>,
+) -> Option<(&'static str, StyleRole)> {
+    // The state's word, DIVERGED, is also that of an unsafe log.
+    if verdict.outcome == Outcome::Diverged {
+        return Some(("STALLED", StyleRole::Failure));
+    }
+    let is_spreading = matches!(run.state, State::Spreading | State::Converged);
+    if !is_vague(run.state)
+        && !matches!(run.state, State::Failover | State::Injected)
+        && !is_spreading
+    {
+        return None;
+    }
+    let is_failing = run.failure().is_some_and(|failure| !failure.is_over);
+    let is_lucky = verdict.caveat.is_some();
+    Some(match verdict.outcome {
+        // The state is then the work of another fault.
+        Outcome::Latent(_) if is_failing => return None,
+        Outcome::Latent(_) => ("LATENT", StyleRole::Leader),
+        _ if is_spreading => return None,
+        Outcome::Tolerated if is_lucky => ("UNHARMED", StyleRole::Active),
+        Outcome::Delayed if is_lucky => ("DELAYED", StyleRole::Active),
+        outcome if outcome.is_calm() && is_failed_over(run) => ("FAILOVER", StyleRole::Leader),
+        Outcome::Tolerated | Outcome::Delayed => ("TOLERATED", StyleRole::Leader),
+        Outcome::Lagging(_) => ("LAGGING", StyleRole::Error),
+        Outcome::Recovered | Outcome::Resumed | Outcome::Cleared(_) => {
+            ("RECOVERED", StyleRole::Leader)
+        }
+        Outcome::Degraded => ("DEGRADED", StyleRole::Failure),
+        Outcome::Stopped | Outcome::Blocked | Outcome::Unblocked => {
+            ("UNAVAILABLE", StyleRole::Failure)
+        }
+        Outcome::Unsafe(_) | Outcome::AlreadyUnsafe(_) => ("UNSAFE", StyleRole::Failure),
+        _ => return None,
+    })
+}
+
+/// Returns whether a state only sums up how the requests fare.
+const fn is_vague(state: State<'_>) -> bool {
+    matches!(
+        state,
+        State::Tolerated
+            | State::Healthy
+            | State::Recovered
+            | State::Latent
+            | State::Backlogged
+            | State::Degraded(_)
+            | State::Recovering(_)
+            | State::Unavailable(_)
+    )
 }
 
 /// Words the occasion itself, which comes before the first event.
@@ -76,25 +138,14 @@ fn opening(summary: &RunSummary<'_>, walkthrough: &Walkthrough) -> String {
 }
 
 /// Replaces a word that would be taken for the verdict, or come and go with single requests.
-fn interim_word(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Option<&'static str> {
-    let is_early = matches!(
-        run.state,
-        State::Tolerated
-            | State::Healthy
-            | State::Recovered
-            | State::Latent
-            | State::Backlogged
-            | State::Degraded(_)
-            | State::Recovering(_)
-            | State::Unavailable(_)
-    );
-    if !is_early {
+fn interim_word(run: &Assessment<'_>) -> Option<&'static str> {
+    if !is_vague(run.state) {
         return None;
     }
-    let fault = run.faults.iter().find(|fault| fault.fault.id == walkthrough.occasion.fault.id)?;
+    let fault = run.fault()?;
     Some(if fault.healed.is_some() {
         "RECOVERING"
-    } else if is_failover(run, fault) {
+    } else if is_failed_over(run) {
         "FAILOVER"
     } else {
         fault_descriptions::loud(&fault.fault.spec)
@@ -110,15 +161,10 @@ fn conclusion<'a>(
     if let Outcome::Unsafe(first) = verdict.outcome {
         verdict.outcome = Outcome::Unsafe(summary.subject.in_place_of(first));
     }
-    let verdict = if walkthrough.occasion.is_repair {
-        verdict.after_repair(run, walkthrough.occasion.at)
-    } else {
-        verdict
-    };
     let mut text = sentence(&wording::verdict(verdict));
     if let Outcome::Unsafe(finding) | Outcome::AlreadyUnsafe(finding) = verdict.outcome {
         text = dated(summary, finding, &text);
     }
-    let remark = wording::remark(run, walkthrough, verdict);
+    let remark = wording::remark(run, walkthrough, verdict, summary.subject.is_cleared);
     [text, remark.map(|remark| sentence(&remark)).unwrap_or_default()]
 }

@@ -46,19 +46,19 @@ fn messages(session: &Session, step: &KeyEvent) -> Option<Diagram> {
     let mut pointers = Vec::new();
     match (step.topic, &step.fact) {
         (Topic::Request(client, serial), fact) if is_about_attempts(fact) => {
-            pointers.extend(excerpt.add_attempts((client, serial), step.record));
+            pointers.extend(excerpt.add_attempts((client, serial), step.record()));
         }
         (_, Fact::Violates(finding)) => {
             excerpt.add_repeated_write(finding.event);
-            pointers.extend(excerpt.add_event(step.record, false));
+            pointers.extend(excerpt.add_event(step.record(), false));
             for witness in finding.evidence.iter().rev() {
                 pointers.extend(excerpt.add_event(*witness, false));
             }
         }
         (_, fact) if is_about_count(fact) => {
             let kind = if let Fact::CountsQuorum { vote, .. } = fact { Some(*vote) } else { None };
-            excerpt.add_counted(step.record, kind);
-            pointers.extend(excerpt.add_alone(step.record));
+            excerpt.add_counted(step.record(), kind);
+            pointers.extend(excerpt.add_alone(step.record()));
         }
         (_, fact) => {
             let is_one_message = matches!(
@@ -71,14 +71,14 @@ fn messages(session: &Session, step: &KeyEvent) -> Option<Diagram> {
                     | Fact::Replicates { .. }
                     | Fact::StampsEarlier { .. }
             );
-            pointers.extend(excerpt.add_event(step.record, !is_one_message));
+            pointers.extend(excerpt.add_event(step.record(), !is_one_message));
             for sent in &step.shown {
                 pointers.extend(excerpt.add_event(*sent, false));
             }
         }
     }
     // Not every record has a row of its own.
-    pointers.extend(topics::trigger(session, step.record).map(|prompt| prompt.id));
+    pointers.extend(topics::trigger(session, step.record()).map(|prompt| prompt.id));
     let entries = excerpt.entries(&ValueNames::of_run(session));
     if entries.iter().all(|(_, entry)| entry.passage().is_none()) {
         return None;

@@ -30,7 +30,7 @@ impl Still {
         Still {
             session: then,
             topic: moment.topic,
-            told: moment.event.as_ref().map(|event| event.record),
+            told: moment.event.as_ref().map(|event| event.record()),
         }
     }
 

@@ -236,9 +236,7 @@ fn errors(summary: &RunSummary<'_>) -> Vec<Row> {
     let mut lanes = run.error_lanes();
     if summary.since > Instant::ZERO {
         // These last until the first fault acts, which is a moment after its injection.
-        lanes.retain(|lane| {
-            !matches!(lane.what.kind, ErrorKind::Background | ErrorKind::Contention)
-        });
+        lanes.retain(|lane| !matches!(lane.what.kind, ErrorKind::Unidentified));
     }
     for Lane { what, bars } in counted(summary, lanes, |error: &Error<'_>| error.finding()) {
         let name = text::error(run, &what).name;

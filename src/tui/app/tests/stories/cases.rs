@@ -15,7 +15,7 @@ use crate::tui::views::view_inputs::Selection;
 type IsWanted = fn(&Fact) -> bool;
 
 impl Run<'_> {
-    fn story_of(&mut self, keys: &str) -> Story {
+    pub(super) fn story_of(&mut self, keys: &str) -> Story {
         self.press(keys);
         let story = self.hear_story();
         assert!(story.flaws.is_empty(), "{keys}: {story:#?}");
@@ -27,15 +27,11 @@ impl Run<'_> {
         self.lab().refresh();
         self.witness = Witness::new(self.lab().session());
     }
-
-    fn aim_at(&mut self, node: u16) {
-        self.lab().aim = Selection::Member(Address::Node(node));
-    }
 }
 
 impl Story {
     #[track_caller]
-    fn assert_tells(&self, is_wanted: IsWanted) {
+    pub(super) fn assert_tells(&self, is_wanted: IsWanted) {
         assert!(self.facts.iter().any(is_wanted), "{self:#?}");
     }
 }
@@ -193,7 +189,7 @@ fn a_partition_before_paxos_has_settled_reaches_a_verdict() {
     let mut tally = Tally::default();
     let mut run = Run::open("paxos-steady", 1, &mut tally);
     run.rewind(Instant(1_000));
-    assert!(run.story_of("88").verdict.contains("agreement holds"));
+    assert!(run.story_of("88").verdict.contains("no two nodes disagree"));
 }
 
 #[test]
@@ -206,11 +202,7 @@ fn a_verdict_changes_with_the_run_and_outlasts_a_switch() {
     run.lab().apply(RunCommand::Set { switch: "pre_vote".to_owned(), on: true });
     // The leak ends in a crash, and so in a failover.
     run.advance(6_000);
-    assert!(
-        run.shows("state machine safety holds") && !run.shows("Degraded"),
-        "{}",
-        run.screen(SMALL)
-    );
+    assert!(run.shows("F1 is still active") && !run.shows("Degraded"), "{}", run.screen(SMALL));
     run.rewind(Instant(2_000_001));
     assert_eq!(run.hear_story().steps, leak.steps);
 }

@@ -3,6 +3,7 @@
 //! With `--nocapture`, the sweeps print each story, and how many runs have steps.
 
 mod cases;
+mod evidence;
 mod steps;
 mod verdicts;
 

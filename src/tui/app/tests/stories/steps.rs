@@ -22,7 +22,7 @@ struct Step<'a> {
 }
 
 pub fn is_true(session: &Session, walkthrough: &Walkthrough, event: &KeyEvent) -> bool {
-    let Some(record) = session.record(event.record) else { return false };
+    let Some(record) = session.record(event.record()) else { return false };
     let step = Step { session, scene: session.scene(), record, who: event.who };
     let checked = step
         .of_requests(&event.fact)
@@ -102,7 +102,7 @@ impl Step<'_> {
             Fact::GivesUp { after } => {
                 matches!(what, E::Client(ClientReport::GaveUp { call, .. }) if self.has_waited(call.serial, *after))
             }
-            Fact::Served { is_write, after, without } => {
+            Fact::Served { is_write, after, without, .. } => {
                 let E::Client(ClientReport::Returned { call, outcome, .. }) = what else {
                     return Some(false);
                 };
@@ -244,6 +244,9 @@ impl Step<'_> {
             }
             Fact::KeepQuorum { running } => {
                 running.iter().all(|node| self.is_up(*node)) && Some(running.len()) >= needed
+            }
+            Fact::NoSideHasQuorum { needed: own } => {
+                Some(*own) == needed && self.scene.links.iter().any(|link| link.cut)
             }
             Fact::LacksQuorum { running, .. } => {
                 running.iter().all(|node| self.is_up(*node)) && Some(running.len()) < needed

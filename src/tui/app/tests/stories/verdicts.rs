@@ -11,21 +11,34 @@ const BYZANTINE_TOLERANT: [&str; 4] = ["pbft", "tendermint", "hotstuff", "genera
 
 /// Returns `false` for a sentence that is no verdict at all.
 pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
-    let [verdict, remark] = &headline.says;
+    let [verdict, _] = &headline.says;
     let faults = session.faults();
-    let (newest, _) = faults.last().expect("a fault");
+    let newest = seen.latest_fault().expect("a fault");
+    if verdict.starts_with("No effect so far") || !newest.has_acted {
+        return verdict.starts_with("No effect so far") && !newest.has_acted;
+    }
     let findings: Vec<_> = session.signals().filter_map(Signal::raised).collect();
     let is_unsafe =
         |since: Instant| findings.iter().any(|finding| finding.is_safety() && finding.at >= since);
     let stands = |property: &str| {
         session.active_findings().iter().any(|finding| finding.property == property)
     };
-    if is_unsafe(newest.at) && !verdict.starts_with("Unsafe") {
+    if is_unsafe(newest.injected) && !verdict.starts_with("Unsafe") {
         return false;
     }
     let has_liar = faults.iter().any(|(fault, status)| {
         *status == FaultStatus::Active && faults::class(&fault.spec).title() == "Byzantine"
     });
+    let words: &[&str] = match headline.word.as_str() {
+        "TOLERATED" => &["Tolerated"],
+        "UNHARMED" => &["Unharmed"],
+        "RECOVERED" => &["Recovered"],
+        "DEGRADED" => &["Degraded", "Stalled", "Undetected", "Detected by", "A running node"],
+        _ => &[""],
+    };
+    if !words.iter().any(|word| verdict.starts_with(word)) {
+        return false;
+    }
     let claims_tolerance = verdict.starts_with("Tolerated") || headline.word == "TOLERATED";
     if claims_tolerance
         && has_liar
@@ -43,15 +56,11 @@ pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
             EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. })
         )
     });
-    let mut since_fault = session.newest_records().take_while(|record| record.at >= newest.at);
+    let mut since_fault =
+        session.newest_records().take_while(|record| record.at >= newest.injected);
     match verdict.split([':', '.']).next().unwrap_or_default() {
-        "Unsafe" => is_unsafe(newest.at),
+        "Unsafe" => is_unsafe(newest.injected),
         "Unsafe earlier" => is_unsafe(Instant::ZERO),
-        "No effect so far" => {
-            failed + slow == 0
-                && (faults.len() > 1
-                    || session.activation_of(newest.id).is_none() && remark.contains("waits"))
-        }
         "Tolerated" | "Unharmed in this run" => failed + slow == 0,
         "Tolerated, with delays" => failed == 0 && slow > 0,
         "Delayed, but safe in this run" => failed == 0,

@@ -183,11 +183,11 @@ fn no_fix_is_ruled_out_before_the_hint_offers_a_defence() {
 }
 
 #[test]
-fn a_traitor_that_cannot_forge_is_contained_by_the_signatures() {
+fn a_traitor_that_cannot_forge_has_no_effect() {
     let mut tally = Tally::default();
     let mut run = Run::open("generals-s4-three-signed", 1, &mut tally);
     run.advance(1_500);
-    assert!(run.text(SMALL).contains("Attempted forgery"), "{}", run.text(SMALL));
+    assert!(run.text(SMALL).contains("LATENT"), "{}", run.text(SMALL));
     let page = run.ask_why();
-    assert!(page.contains("by signatures") && !page.contains("relaying"), "{page}");
+    assert!(page.contains("not activated") && !page.contains("CONTAINED"), "{page}");
 }

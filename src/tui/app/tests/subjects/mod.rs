@@ -86,7 +86,7 @@ impl Run<'_> {
         }
     }
 
-    fn ask_why(&mut self) -> String {
+    pub(super) fn ask_why(&mut self) -> String {
         self.press("w");
         self.finish();
         self.text(SMALL)

@@ -1,0 +1,220 @@
+//! When a fault stops being latent: at the first difference from the same run without it.
+//!
+//! That other run is the fault's `Control`, a fork of the world from just before the injection. It
+//! costs nothing until the kernel reports that the fault has touched an event. It then catches up,
+//! and keeps in step with the run until their records differ.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use crate::lab::simulation_driver::Driver;
+use crate::sim::kernel::director::Director;
+use crate::sim::names::Register;
+use crate::sim::script::directive::Cue;
+use crate::sim::{
+    CausalParent, EventId, EventKind, FaultId, Input, Instant, Record, TraceLevel, TraceSink,
+};
+
+/// The most latent faults that have a control. Any older one is active once it touches an event.
+const CONTROLS_MAX: usize = 32;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Activations {
+    /// The record with which each active fault began to change the run.
+    pub first: OrdMap<FaultId, EventId>,
+    /// The latent faults, by the records that applied them.
+    latent: OrdMap<EventId, FaultId>,
+    controls: VecDeque<Control>,
+    /// The touches that the kernel has reported without a record, and when.
+    influences: Vec<(Influence, Instant)>,
+    /// The records of the latest instant. A control that catches up has to start with these.
+    recent: Vec<Record>,
+}
+
+/// An event that a fault has touched, and the record that applied the fault.
+type Influence = (EventId, EventId);
+
+#[derive(Clone, Debug)]
+struct Control {
+    fault: FaultId,
+    driver: Arc<Driver>,
+    /// The first record that the two runs need not share.
+    forked: EventId,
+    /// How many of the run's inputs it has been given.
+    inputs: usize,
+    /// The latest event that the fault has touched. Until there is one, the control does not run.
+    touched: Option<EventId>,
+    /// Its records that the run has yet to match.
+    expected: VecDeque<Record>,
+}
+
+/// Returns whether a record counts as a difference. A fault's own records do not, and a timer or a
+/// flipped bit counts only by what follows from it.
+const fn counts(record: &Record) -> bool {
+    !matches!(
+        record.what,
+        EventKind::Injected(_)
+            | EventKind::Pulled { .. }
+            | EventKind::Healed(_)
+            | EventKind::Corrupted { .. }
+            | EventKind::Fired { .. }
+    )
+}
+
+impl Activations {
+    /// Prepares for an input that `run` is about to apply.
+    pub fn before_input(&mut self, run: &Driver, input: &Input) {
+        let Input::Inject(fault, _) = input else { return };
+        // A script's lines wait for each other, so the run cannot do without one of them.
+        if Cue::of(input).is_some() {
+            return;
+        }
+        if self.controls.len() == CONTROLS_MAX {
+            self.controls.pop_front();
+        }
+        self.controls.push_back(Control::fork(run, *fault));
+    }
+
+    pub fn note_influences(&mut self, influences: Vec<Influence>, now: Instant) {
+        self.influences.extend(influences.into_iter().map(|influence| (influence, now)));
+    }
+
+    /// Reads a record of the step that `run` has just taken.
+    pub fn observe(&mut self, record: &Record, run: &Driver) {
+        if let EventKind::Pulled { fault, .. } = record.what
+            && !self.first.contains_key(&fault)
+        {
+            self.latent.insert(record.id, fault);
+            // A held message leaves no record until it arrives.
+            if Director::of(run.world()).is_some_and(|director| director.holds(fault)) {
+                self.activate(fault, record.id);
+            }
+        }
+        self.observe_touches(record, run);
+        if self.controls.is_empty() {
+            return;
+        }
+        let mut differences = Vec::new();
+        for control in &mut self.controls {
+            if let Some(first) = control.difference(record, run) {
+                differences.push((control.fault, first));
+            }
+        }
+        for (fault, first) in differences {
+            self.activate(fault, first);
+        }
+        self.recent.retain(|earlier| earlier.at == record.at);
+        self.recent.push(record.clone());
+    }
+
+    fn observe_touches(&mut self, record: &Record, run: &Driver) {
+        while let Some(place) = self.influences.iter().position(|((id, _), _)| *id <= record.id) {
+            let ((event, applied), at) = self.influences.remove(place);
+            self.touch(applied, event, at, run);
+        }
+        let is_own = matches!(record.what, EventKind::Pulled { .. } | EventKind::Healed(_));
+        if is_own || self.latent.is_empty() {
+            return;
+        }
+        for cause in &record.because {
+            // `LackOf` only names a candidate.
+            if let CausalParent::Of(applied) = cause {
+                self.touch(*applied, record.id, record.at, run);
+            }
+        }
+    }
+
+    /// Notes that the record `applied`, if it is that of a latent fault, has touched an event.
+    fn touch(&mut self, applied: EventId, event: EventId, at: Instant, run: &Driver) {
+        let Some(fault) = self.latent.get(&applied).copied() else { return };
+        let Some(control) = self.controls.iter_mut().find(|control| control.fault == fault) else {
+            return self.activate(fault, event);
+        };
+        if control.touched.replace(event).is_some() {
+            return;
+        }
+        control.catch_up(at, run);
+        let forked = control.forked;
+        let mut skipped = self.recent.iter().filter(|known| known.at >= at && known.id >= forked);
+        if skipped.any(|known| control.difference(known, run).is_some()) {
+            self.activate(fault, event);
+        }
+    }
+
+    fn activate(&mut self, fault: FaultId, record: EventId) {
+        self.first.insert(fault, record);
+        self.controls.retain(|control| control.fault != fault);
+        self.latent = self.latent.clone().into_iter().filter(|(_, id)| *id != fault).collect();
+    }
+}
+
+impl Control {
+    fn fork(run: &Driver, fault: FaultId) -> Control {
+        let mut driver = run.clone();
+        driver.plan([]);
+        Register::remove(driver.world_mut());
+        Control {
+            fault,
+            driver: Arc::new(driver),
+            forked: run.world().next_record(),
+            inputs: run.applied(),
+            touched: None,
+            expected: VecDeque::new(),
+        }
+    }
+
+    /// Returns the driver, with all other inputs that the run has had.
+    fn follow(&mut self, run: &Driver) -> &mut Driver {
+        let driver = Arc::make_mut(&mut self.driver);
+        if self.inputs < run.applied() {
+            let mut pending = driver.scheduled_inputs()[driver.applied()..].to_vec();
+            for timed in &run.scheduled_inputs()[self.inputs..run.applied()] {
+                if !matches!(timed.input, Input::Inject(id, _) | Input::Heal(id) if id == self.fault)
+                {
+                    pending.push(timed.clone());
+                }
+            }
+            driver.plan(pending);
+            self.inputs = run.applied();
+        }
+        driver
+    }
+
+    /// Runs through the time before `at`, in which the fault has touched nothing.
+    fn catch_up(&mut self, at: Instant, run: &Driver) {
+        let Some(before) = at.0.checked_sub(1) else { return };
+        let driver = self.follow(run);
+        let mut sink = TraceSink::new(TraceLevel::Nothing);
+        while driver.step(Instant(before), &mut sink) {}
+    }
+
+    /// Runs until it has a record that counts, but not beyond `until`.
+    fn expect(&mut self, until: Instant, run: &Driver) {
+        let mut sink = TraceSink::new(TraceLevel::Everything);
+        while self.expected.is_empty() && self.follow(run).step(until, &mut sink) {
+            self.expected.extend(sink.records.drain(..).filter(counts));
+        }
+    }
+
+    /// Compares the run's next record. If the runs differ, returns the event at which that began.
+    fn difference(&mut self, record: &Record, run: &Driver) -> Option<EventId> {
+        let touched = self.touched?;
+        if let Some(before) = record.at.0.checked_sub(1) {
+            self.expect(Instant(before), run);
+        }
+        // Something is missing or late, and this record may have nothing to do with it.
+        if self.expected.front().is_some_and(|missing| missing.at < record.at) {
+            return Some(touched);
+        }
+        if !counts(record) {
+            return None;
+        }
+        self.expect(record.at, run);
+        match self.expected.pop_front() {
+            Some(own) if own.who == record.who && own.what == record.what => None,
+            _ => Some(record.id),
+        }
+    }
+}
