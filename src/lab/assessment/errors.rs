@@ -31,6 +31,8 @@ pub(crate) enum ErrorKind<'a> {
     LostState(Vec<Address>, Evidence),
     /// The immediate effect of the fault on these nodes, such as lost messages.
     Direct(FaultEffect, Vec<Address>, Evidence),
+    /// These nodes equivocate, but their two copies are not known to have contradicted each other.
+    TwoCopies(Vec<Address>, Evidence),
     /// There is a failure, but the run shows no error that has led to it.
     Unidentified,
 }
@@ -186,9 +188,14 @@ fn present_outage(run: &Assessment<'_>) -> Option<Outage> {
 
 /// Returns the immediate effect of a fault, if the run shows it.
 pub(super) fn direct<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Option<Error<'a>> {
-    let evidence = Evidence::of_effect(run.session, fault)?;
+    let evidence = Evidence::of_activation(fault)?;
     if fault.effect != FaultEffect::NodesDown {
-        let kind = ErrorKind::Direct(fault.effect, fault.origins(run.session), evidence);
+        let nodes = fault.origins(run.session);
+        let kind = match (fault.effect, run.session.first_conflict(fault.fault.id)) {
+            (FaultEffect::ConflictingMessages, None) => ErrorKind::TwoCopies(nodes, evidence),
+            (effect, Some(conflict)) => ErrorKind::Direct(effect, nodes, Evidence::of(conflict)),
+            (effect, None) => ErrorKind::Direct(effect, nodes, evidence),
+        };
         return Some(Error { kind, is_over: fault.stage == FaultStatus::Healed });
     }
     let mut down = fault.targets.clone();
@@ -249,7 +256,7 @@ fn lost_state<'a>(
     if !is_wiped {
         return None;
     }
-    let evidence = Evidence::of_effect(run.session, fault)?;
+    let evidence = Evidence::of_activation(fault)?;
     let is_lagging = |it: &Finding| properties::is(it, &[&lagging_replica::KIND]);
     let is_lacking = run.session.panel().active_findings().any(is_lagging);
     // Only some protocols have an oracle that shows when a replica has caught up.

@@ -1,7 +1,6 @@
 //! The record that shows a statement about a run to be true.
 
-use super::{AssessedFault, FaultEffect};
-use crate::lab::Session;
+use super::AssessedFault;
 use crate::sim::{EventId, Instant, Record};
 
 /// Its fields are private, so that nothing can be said without something that has happened.
@@ -16,15 +15,10 @@ impl Evidence {
         Evidence { record: record.id, at: record.at }
     }
 
-    /// Finds the evidence that a fault has had its immediate effect.
-    ///
-    /// Most faults can change a run in no other way, so the first difference from the run without
-    /// the fault shows that. But the two copies of an equivocating node may well say the same.
-    pub(super) fn of_effect(session: &Session, fault: &AssessedFault) -> Option<Evidence> {
+    /// Returns the first difference from the run without a fault. A fault can change a run only by
+    /// its immediate effect, so this shows that it has had that.
+    pub(super) fn of_activation(fault: &AssessedFault) -> Option<Evidence> {
         let (record, at) = fault.activated?;
-        if fault.effect == FaultEffect::ConflictingMessages {
-            return session.first_conflict(fault.fault.id).map(Evidence::of);
-        }
         Some(Evidence { record, at })
     }
 

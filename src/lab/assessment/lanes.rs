@@ -7,8 +7,8 @@ use std::mem::discriminant;
 
 use super::findings::Episode;
 use super::{
-    AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, Outage, errors, failures,
-    properties,
+    AssessedFault, Assessment, Error, ErrorKind, Evidence, Failure, FailureKind, Outage, errors,
+    failures, properties,
 };
 use crate::lab::service_levels::RequestGroup;
 use crate::lab::session::request_log::{BURST_GAP, Suffering};
@@ -98,6 +98,7 @@ impl<'a> Assessment<'a> {
         }
         lanes.extend(self.backlog_lane());
         lanes.extend(self.faults.iter().rev().filter_map(|fault| self.direct_lane(fault)));
+        lanes.extend(self.faults.iter().filter_map(|fault| self.copies_lane(fault)));
         lanes.extend(self.current.errors.iter().map(|error| self.present_lane(error)));
         if let Some(unprovoked) = self.unprovoked_lane() {
             // A slow first election, for example, has an error of its own.
@@ -190,7 +191,7 @@ impl<'a> Assessment<'a> {
     fn direct_lane(&self, fault: &AssessedFault) -> Option<Lane<Error<'a>>> {
         let period = self.active_period(fault)?;
         let what = errors::direct(self, fault)?;
-        if let ErrorKind::Direct(.., evidence) = what.kind {
+        if let ErrorKind::Direct(.., evidence) | ErrorKind::TwoCopies(_, evidence) = what.kind {
             let bar = Bar { start: evidence.at(), end: period.end.max(evidence.at()) };
             return Some(Lane { what, bars: vec![bar] });
         }
@@ -203,6 +204,19 @@ impl<'a> Assessment<'a> {
         let bars: Vec<Bar> = down.iter().map(own).filter(|bar| bar.start < bar.end).collect();
         // A crash that has taken no time yet is still an error.
         Some(Lane { what, bars: if bars.is_empty() { vec![Bar::at(period.start)] } else { bars } })
+    }
+
+    /// Returns the lane of an equivocation up to its first conflict, if requests suffered by then.
+    fn copies_lane(&self, fault: &AssessedFault) -> Option<Lane<Error<'a>>> {
+        let end = self.session.first_conflict(fault.fault.id)?.at;
+        let evidence = Evidence::of_activation(fault)?;
+        let bar = Bar { start: evidence.at().min(end), end };
+        let mut failures = self.failure_lanes().into_iter().flat_map(|lane| lane.bars);
+        if !failures.any(|failure| (bar.start..end).contains(&failure.start)) {
+            return None;
+        }
+        let kind = ErrorKind::TwoCopies(fault.targets.clone(), evidence);
+        Some(Lane { what: Error { kind, is_over: true }, bars: vec![bar] })
     }
 
     /// Returns the lane of a current error. It has no bars if another lane has the error's history.

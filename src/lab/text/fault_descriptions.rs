@@ -54,6 +54,12 @@ pub fn broke(session: &Session, fault: &Fault) -> String {
         let takes = if count > 1 { "take" } else { "takes" };
         return format!("{who} {takes} {} longer per request", format_exact(*by));
     }
+    if matches!(fault.spec.inner(), FaultSpec::Equivocate { .. })
+        && session.first_conflict(fault.id).is_none()
+    {
+        let runs = if count > 1 { "each run" } else { "runs" };
+        return format!("{who} {runs} as two copies, which talk to different peers");
+    }
     if let FaultSpec::Correlated { effect, .. } = fault.spec.inner()
         && let Some((domain, name)) = failure_domain(session, fault)
     {

@@ -40,6 +40,12 @@ impl Maxim {
     pub fn is_shown_by(self, steps: &[KeyEvent]) -> bool {
         use Fact as F;
         let has = |is_wanted: fn(&Fact) -> bool| steps.iter().any(|step| is_wanted(&step.fact));
+        // Beneath a violation, a maxim would read as its explanation.
+        let explains_violation =
+            matches!(self, Maxim::LooksHealthy | Maxim::TwoStories | Maxim::LooksValid);
+        if !explains_violation && has(|fact| matches!(fact, F::Violates(_))) {
+            return false;
+        }
         match self {
             Maxim::StaleReturn => {
                 has(|fact| matches!(fact, F::MakesUp { .. }))

@@ -58,6 +58,9 @@ pub(crate) fn error(run: &Assessment<'_>, error: &Error<'_>) -> Description {
             let (name, detail) = direct(run, *effect, nodes);
             Description::new(name, [detail])
         }
+        ErrorKind::TwoCopies(nodes, _) => {
+            Description::new("two copies of a node", [names(nodes, 2)])
+        }
         ErrorKind::Unidentified => Description::new("not identified", []),
     };
     if error.is_over {

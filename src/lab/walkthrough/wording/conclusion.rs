@@ -82,7 +82,7 @@ pub(crate) const fn maxim(maxim: Maxim) -> &'static str {
         Maxim::StaleReturn => "a node that returns with stale state has to catch up",
         Maxim::Silence => "if messages get lost, silence does not say what work was done",
         Maxim::SlowOrCrashed => "a timeout cannot tell a slow node from a crashed one",
-        Maxim::LooksHealthy => "a gray node fails requests, yet looks healthy to a ping",
+        Maxim::LooksHealthy => "a gray node serves clients badly, yet looks healthy to a ping",
         Maxim::TwoStories => "a Byzantine node can tell its peers different things",
         Maxim::LooksValid => "corrupt data looks valid until something checks it",
         Maxim::CommonCause => "one cause hits all the nodes that share it, at the same time",

@@ -5,10 +5,12 @@ use crate::lab::walkthrough::{Outcome, Verdict};
 use crate::oracles::display_names::for_property;
 use crate::oracles::errors::atomic_commit::outcomes;
 use crate::oracles::errors::{
-    agreement, generals_ic1, integrity, membership_accuracy, state_machine_safety,
+    agreement, generals_ic1, generals_ic2, integrity, membership_accuracy, state_machine_safety,
+    validity,
 };
 use crate::oracles::failures::{
-    available, durable, latency_slo, linearizable, no_lost_update, no_lost_write, regular_register,
+    available, durable, latency_slo, linearizable, no_lost_update, no_lost_write, order_delivery,
+    regular_register,
 };
 use crate::oracles::progress::{eventual_accuracy, eventual_delivery};
 use crate::oracles::{Kind, State};
@@ -32,7 +34,22 @@ static HONEST_AGREEMENT: Plain = Plain {
     broken: "two honest nodes disagreed",
 };
 
-static OTHERS: [Plain; 8] = [
+static OTHERS: [Plain; 11] = [
+    Plain {
+        kinds: &[&generals_ic2::KIND],
+        kept: "every loyal order is obeyed",
+        broken: "a loyal order was not obeyed",
+    },
+    Plain {
+        kinds: &[&order_delivery::KIND],
+        kept: "no confirmed order is lost",
+        broken: "a confirmed order was lost",
+    },
+    Plain {
+        kinds: &[&validity::KIND],
+        kept: "no invented value is decided",
+        broken: "an invented value was decided",
+    },
     Plain {
         kinds: &[&generals_ic1::KIND],
         kept: "no two loyal generals disagree",
@@ -71,7 +88,7 @@ static OTHERS: [Plain; 8] = [
     Plain {
         kinds: &[&eventual_accuracy::KIND],
         kept: "no running node is suspected",
-        broken: "a running node stays suspected",
+        broken: "running nodes are suspected again and again",
     },
 ];
 

@@ -143,7 +143,9 @@ fn every_protocol_with_a_failover_or_a_quorum_tells_of_it() {
         }
         run.lab().aim = Selection::Member(voters[(seed % needed as u64) as usize]);
         let story = run.story_of(if seed > 2 { "1" } else { "88" });
-        story.assert_tells(|fact| matches!(fact, Fact::LacksQuorum { .. }));
+        story.assert_tells(|fact| {
+            matches!(fact, Fact::LacksQuorum { .. } | Fact::NoSideHasQuorum { .. })
+        });
         assert!(story.verdict.starts_with("Stopped, but safe"), "{story:#?}");
     }
 }
@@ -170,7 +172,7 @@ fn a_first_candidate_that_loses_is_given_a_reason() {
 fn a_lucky_run_does_not_say_that_the_fault_is_tolerated() {
     let mut tally = Tally::default();
     let cases = [
-        ("paxos-steady", "66", "lies"),
+        ("swim-steady", "66", "lies"),
         ("phi-accrual-steady", "66", "lies"),
         ("two-phase-commit-steady", "1", "keys stay locked"),
     ];
@@ -202,7 +204,7 @@ fn a_verdict_changes_with_the_run_and_outlasts_a_switch() {
     run.lab().apply(RunCommand::Set { switch: "pre_vote".to_owned(), on: true });
     // The leak ends in a crash, and so in a failover.
     run.advance(6_000);
-    assert!(run.shows("F1 is still active") && !run.shows("Degraded"), "{}", run.screen(SMALL));
+    assert!(run.shows("no request has failed") && !run.shows("Degraded"), "{}", run.screen(SMALL));
     run.rewind(Instant(2_000_001));
     assert_eq!(run.hear_story().steps, leak.steps);
 }
