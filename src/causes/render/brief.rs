@@ -295,6 +295,13 @@ impl<'a> BriefWriter<'a> {
         }
     }
 
+    /// Demotes the steps whose point another step makes better.
+    fn prefer_telling_steps(&mut self, outlasts_fault: bool) {
+        self.prefer_named_pool();
+        self.defer_flips();
+        self.defer_to_capacity(outlasts_fault);
+    }
+
     /// A flip in memory or on disk only repeats its fault. It gives way to a step that shows the
     /// damage, and is never the deciding one.
     fn defer_flips(&mut self) {
@@ -518,9 +525,7 @@ impl<'a> BriefWriter<'a> {
         self.errors.retain(|it| breach.as_ref().is_none_or(|breach| breach.text != it.line.text));
         let is_attempts = |kind: &ConditionKind| matches!(kind, ConditionKind::Attempts(_));
         self.errors.retain(|it| !is_of_aborts || it.is_essential || !is_attempts(&it.fact.kind));
-        self.prefer_named_pool();
-        self.defer_flips();
-        self.defer_to_capacity(aftermath.is_some());
+        self.prefer_telling_steps(aftermath.is_some());
 
         self.add_sharing(&ids, size.map(|it| it.0));
         // The sentence of a scripted fault already says which message or node it acts on.

@@ -63,10 +63,12 @@ impl Claim<'_> {
         let past = self.trace.until(self.record.id);
         let has_clock_fault = past.iter().any(|record| {
             let EventKind::Pulled { lever, .. } = &record.what else { return false };
-            matches!(&**lever, FaultPrimitive::Clock { node, .. } if node.members().contains(&self.node))
+            matches!(&**lever, FaultPrimitive::Clock { node, .. }
+                if node.members().contains(&self.node))
         });
         let last_primary = past.iter().rev().find(|record| {
-            matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone())
+            matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. })
+                if role.is_alone())
         });
         let reads_under_lease = self.record.decision().is_some_and(|(who, decision)| {
             who == self.node && decision.kind == DecisionKind::ReadsLocally { has_lease: true }

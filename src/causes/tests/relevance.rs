@@ -244,7 +244,8 @@ fn a_forgery_that_signatures_prevent_leaves_its_fault_latent() {
 #[ignore = "slow"]
 fn a_wrong_read_after_a_failover_is_traced_to_the_node_that_took_over() {
     let primary_backup = Case(
-        r#"protocol: PrimaryBackup(), nodes: 4, workload: Register(reads_percent: 98), until: "8s""#,
+        r#"protocol: PrimaryBackup(), nodes: 4, workload: Register(reads_percent: 98),
+            until: "8s""#,
         &[
             r#"at: "4s", fault: FlipBit(node: Nodes(["n3", "n4"]), place: Memory)"#,
             r#"at: "4100ms", fault: CrashStop(node: Node("n2"))"#,
@@ -261,7 +262,8 @@ fn a_wrong_read_after_a_failover_is_traced_to_the_node_that_took_over() {
         let (session, analysis) = case.explain(seed);
         let brief = analysis.brief(&session);
         let successor = session.newest_records().find(|record| {
-            matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.leads())
+            matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. })
+                if role.leads())
         });
         let steps = told(&analysis, &brief);
         let election = steps.iter().find(|step| matches!(step.1.kind, K::Elected { .. }));

@@ -236,8 +236,8 @@ impl EventualDelivery {
             || self.unblocked_at.is_some_and(|at| now.since(at) < self.within)
     }
 
-    /// Returns whether enough single links are impaired to cut a node off. Otherwise updates go round
-    /// them, because every node gossips with every other.
+    /// Returns whether enough single links are impaired to cut a node off. Otherwise updates go
+    /// round them, because every node gossips with every other.
     fn can_links_isolate(&self) -> bool {
         !self.link_faults.is_empty() && self.link_faults.len() + 1 >= self.running_count as usize
     }

@@ -541,9 +541,9 @@ fn a_fault_that_a_failure_detector_has_met_is_not_called_untested() {
 #[test]
 #[ignore = "slow"]
 fn a_fault_that_causes_only_an_error_is_not_cleared() {
-    let scenario = r#"Scenario(title: "t", protocol: PrimaryBackup(), nodes: 4, until: "5s", faults: [
-        (id: "cut", at: "2s", fault: Partition(kind: Complete, isolate: "n2")),
-        (id: "ntp", at: "2050ms", fault: ClockStep(node: "n2", by: "-1500ms"))])"#;
+    let scenario = r#"Scenario(title: "t", protocol: PrimaryBackup(), nodes: 4, until: "5s",
+        faults: [(id: "cut", at: "2s", fault: Partition(kind: Complete, isolate: "n2")),
+            (id: "ntp", at: "2050ms", fault: ClockStep(node: "n2", by: "-1500ms"))])"#;
     let report = unwrapped(&run("error-only.ron", scenario, &[]));
     assert!(report.contains(r#"without it reports no "two leaders""#), "{report}");
     assert!(!report.contains("not a cause"), "{report}");

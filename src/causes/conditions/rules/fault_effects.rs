@@ -31,7 +31,7 @@ impl FaultEffects {
         log.set_open_states(&mut self.drifts, drifts, seen.record);
     }
 
-    /// Returns a condition if the record is a read under a lease that only a lagging clock keeps valid.
+    /// Detects a read under a lease that only a lagging clock keeps valid.
     fn lease_overrun(&self, seen: &Observation<'_>) -> Option<Fact> {
         let (node, decision) = seen.record.decision()?;
         if decision.kind != (DecisionKind::ReadsLocally { has_lease: true }) {

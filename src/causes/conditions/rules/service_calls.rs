@@ -125,8 +125,8 @@ impl Services {
         }
     }
 
-    /// Returns whether a call is limited by its dependency's timeout, and not by a deadline, a probe's
-    /// timeout or a queue's visibility timeout.
+    /// Returns whether a call is limited by its dependency's timeout, and not by a deadline, a
+    /// probe's timeout or a queue's visibility timeout.
     fn has_own_timeout(&self, call: Call) -> bool {
         let dependency = self.layout.dependency(call.caller, call.callee);
         dependency.is_some_and(|(service, index)| service.need(index).timeout == call.timeout)

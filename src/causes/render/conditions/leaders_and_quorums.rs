@@ -40,9 +40,8 @@ fn describe_link(narrator: &Narrator, ends: [&[Address]; 2], is_lossy: bool) -> 
     format!("{} link from {from} to {to}, which {how}", inflect(ends[0].len(), "the", "a"))
 }
 
-fn quorum_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
-    let (node, rule) = (&it.node, narrator.protocol.quorum_rule);
-    let no_quorum = |needed: usize, total: usize| match rule {
+fn no_quorum(rule: QuorumRule, needed: usize, total: usize) -> String {
+    match rule {
         QuorumRule::Unanimous => "a commit needs every node".to_owned(),
         QuorumRule::ReadWrite { read, write, .. } => {
             let what = if read > write { "read" } else { "write" };
@@ -58,14 +57,18 @@ fn quorum_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Stri
             format!("no node can reach a quorum of {needed}")
         }
         QuorumRule::Consensus => "no node can reach a quorum".to_owned(),
-    };
+    }
+}
+
+fn quorum_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
+    let (node, rule) = (&it.node, narrator.protocol.quorum_rule);
     Some(match &it.fact.kind {
         ConditionKind::QuorumLost { total, needed, .. } if needed > total => {
             format!("a quorum needs {needed} replicas, but the cluster has only {total}")
         }
         ConditionKind::QuorumLost { total, needed, unavailable, .. } => {
             let (lost, why) =
-                (no_quorum(*needed, *total), describe_impairments(narrator, unavailable));
+                (no_quorum(rule, *needed, *total), describe_impairments(narrator, unavailable));
             match rule {
                 _ if unavailable.is_empty() => format!("the cluster is partitioned, and {lost}"),
                 QuorumRule::Consensus if it.step.periods() >= REPEATS_MIN => {
