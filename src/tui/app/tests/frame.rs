@@ -127,10 +127,9 @@ impl Frame {
             ("NO LEADER", RunState::NoLeader),
         ];
         for (word, state) in words {
-            found.unless(
-                self.has_headline(word) == (run.state == state),
-                "the headline is the state",
-            );
+            let is_shown = self.has_headline(word)
+                || state == RunState::Tolerated && self.has_headline("UNHARMED");
+            found.unless(is_shown == (run.state == state), "the headline is the state");
         }
     }
 

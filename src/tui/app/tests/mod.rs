@@ -181,8 +181,8 @@ impl<'a> Run<'a> {
         let [mut on_overview, mut on_details] = [(); 2].map(|()| Contradictions::default());
         claims::check(&run, &self.witness, &mut on_overview);
         overview.check_overview(&run, &self.witness, &mut on_overview);
-        // During its steps, a walkthrough withholds any word that would be taken for the verdict.
-        if !matches!(stage, Some(Stage::Events(_))) {
+        // A walkthrough has words of its own, which `stories` holds to its verdict.
+        if matches!(stage, None | Some(Stage::Waiting)) {
             overview.check_headline(&run, &mut on_overview);
         }
         details.check_details(&run, &mut on_details);
