@@ -422,12 +422,7 @@ fn a_mark_claims_no_more_than_the_comparison_and_the_explanation() {
     assert_eq!(blames[&FaultId(2)], Blame::Mixed);
     // The partition sends more clients to the replica that serves stale reads.
     let faults = [(2_000, "8c", 2), (2_000, "5s", 3), (2_000, "2u", 4)];
-    let blames = Attribution::complete(&play("quorum-store-steady", &faults, 4_000)).blames();
-    let is_unsafe = |blame: &Blame| match blame {
-        Blame::Caused(shares) => shares.iter().any(|share| share.effect.is_unsafe()),
-        _ => false,
-    };
-    assert!(blames.values().map(is_unsafe).eq([false, true, false]), "{blames:?}");
+    assert_eq!(causes(&play("quorum-store-steady", &faults, 4_000)), [false, true, false]);
 }
 
 #[test]

@@ -146,6 +146,7 @@ fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'a>> {
         {
             None
         }
+        Severity::Stall if run.is_error(finding) => None,
         Severity::Stall => Some((FailureKind::Stall(Cow::Borrowed(finding)), ended.is_some())),
         // The service levels measure a slowdown more precisely than this oracle does.
         _ if properties::is(finding, &[&SLOWDOWN_KIND]) && ended.is_some() => None,
@@ -161,7 +162,7 @@ fn found<'a>(run: &Assessment<'a>, scope: Scope<'_>) -> Vec<Failure<'a>> {
         }
     };
     let failures = run.findings.since(scope.since).filter_map(failure);
-    let silent = run.session.panel().silent_stalls(run.now);
+    let silent = run.session.panel().silent_stalls(run.now).filter(|it| !run.is_error(it));
     let silent = silent.map(|finding| (FailureKind::Stall(Cow::Owned(finding)), false));
     failures.chain(silent).map(|(kind, is_over)| Failure { kind, is_over }).collect()
 }

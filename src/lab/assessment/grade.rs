@@ -35,9 +35,10 @@ pub(crate) enum Unobserved {
 
 impl Grade {
     /// Returns the grade that a finding gives to its run.
-    fn of(finding: &Finding) -> Grade {
+    fn of(run: &Assessment<'_>, finding: &Finding) -> Grade {
         match finding.grade {
             Severity::Deviation => Grade::Ok,
+            Severity::Stall if run.is_error(finding) => Grade::Degraded,
             Severity::Stall => Grade::Stalled,
             _ if finding.is_safety() => Grade::Unsafe,
             _ if properties::is(finding, &[&available::KIND, &windowed_slos::SERVED]) => {
@@ -68,7 +69,7 @@ impl Assessment<'_> {
             _ => Grade::Degraded,
         });
         findings
-            .map(Grade::of)
+            .map(|finding| Grade::of(self, finding))
             .chain(self.grade_of_services())
             .chain(unobserved)
             .fold(of_requests, Grade::min)

@@ -96,6 +96,11 @@ impl<'a> Assessment<'a> {
             let bars = self.while_stopped(&nodes, nodes.len());
             lanes.insert(0, Lane { what: error(ErrorKind::Outage(Outage::Total)), bars });
         }
+        for stall in self.session.silent_stalls().filter(|stall| self.is_error(&stall.finding)) {
+            let bars = vec![Bar { start: self.onset(&stall.finding), end: stall.last }];
+            let kind = ErrorKind::Found { finding: &stall.finding, ended: None };
+            lanes.push(Lane { what: error(kind), bars });
+        }
         lanes.extend(self.backlog_lane());
         lanes.extend(self.faults.iter().rev().filter_map(|fault| self.direct_lane(fault)));
         lanes.extend(self.faults.iter().filter_map(|fault| self.copies_lane(fault)));
@@ -293,13 +298,13 @@ impl<'a> Assessment<'a> {
                 }
                 _ if properties::is(finding, &[&SERVED]) && !failed.is_empty() => {}
                 (Severity::Failure, _) => add(FailureKind::Violation(finding), bars),
-                (Severity::Stall, _) => {
+                (Severity::Stall, _) if !self.is_error(finding) => {
                     add(FailureKind::Stall(Cow::Borrowed(finding)), bars);
                 }
                 _ => {}
             }
         }
-        for stall in self.session.silent_stalls() {
+        for stall in self.session.silent_stalls().filter(|it| !self.is_error(&it.finding)) {
             let bar = Bar { start: self.onset(&stall.finding), end: stall.last };
             add(FailureKind::Stall(Cow::Borrowed(&stall.finding)), vec![bar]);
         }

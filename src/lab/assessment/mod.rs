@@ -46,6 +46,7 @@ use crate::lab::{FaultStatus, Session};
 use crate::oracles::Finding;
 use crate::oracles::Severity;
 use crate::oracles::errors::gray_failure;
+use crate::oracles::progress::convergence;
 pub(crate) use crate::protocols::facts::{Leadership, Sign};
 use crate::sim::{Instant, Span, WorldSnapshot};
 
@@ -174,8 +175,14 @@ impl<'a> Assessment<'a> {
                 self.faults.is_empty() || self.faults.iter().any(AssessedFault::is_gray)
             }
             Severity::Deviation | Severity::Breach => true,
-            Severity::Stall | Severity::Failure => false,
+            Severity::Stall => self.is_masked_divergence(finding),
+            Severity::Failure => false,
         }
+    }
+
+    /// Returns whether a finding only says that replicas differ, which quorums hide from clients.
+    fn is_masked_divergence(&self, finding: &Finding) -> bool {
+        properties::is(finding, &[&convergence::KIND]) && self.cluster.voting.is_some()
     }
 
     pub(crate) fn error(&self) -> Option<&Error<'a>> {

@@ -171,7 +171,7 @@ fn ongoing<'a>(run: &Assessment<'a>, group: HeadlineGroup) -> Option<State<'a>> 
     let is_gray = run.active_fault().is_none_or(super::AssessedFault::is_gray);
     let findings =
         standing(run).filter(|it| is_gray || !properties::is(it, &[&gray_failure::KIND]));
-    let states = findings.map(|finding| {
+    let states = findings.filter(|it| !run.is_masked_divergence(it)).map(|finding| {
         let is_over = properties::is(finding, &[&SERVED]) && is_served_again(run);
         (
             finding,

@@ -302,10 +302,9 @@ fn is_coordinator_down(run: &Assessment<'_>) -> bool {
 }
 
 fn has_diverged(run: &Assessment<'_>) -> bool {
-    let mut ongoing = run.current.failures.iter().filter(|failure| !failure.is_over);
-    ongoing.any(|failure| {
-        failure.finding().is_some_and(|own| properties::is(own, &[&convergence::KIND]))
-    })
+    let mut silent = run.session.panel().silent_stalls(run.now);
+    active(run, &convergence::KIND).is_some()
+        || silent.any(|finding| properties::is(&finding, &[&convergence::KIND]))
 }
 
 /// Returns whether a stall that requests do not show is over, although its fault is still active.

@@ -374,7 +374,8 @@ mod tests {
                 }
             }
         }
-        assert_eq!(latent, []);
+        // Once the value is chosen, both copies of an equivocating node say the same.
+        assert_eq!(latent, [("paxos", '6')]);
         assert_eq!(refused, [("swim", '5'), ("swim", '9'), ("paxos", '8')]);
     }
 

@@ -128,9 +128,7 @@ pub(crate) fn verdict(verdict: Verdict<'_>) -> String {
         Outcome::Tolerated => format!("tolerated: {kept}"),
         Outcome::Delayed => format!("tolerated, with delays: {kept}"),
         Outcome::Lagging(node) => format!("serving, but {node} lags: {kept}"),
-        Outcome::Diverged => {
-            "stalled: the replicas do not converge, but no request fails".to_owned()
-        }
+        Outcome::Diverged => "serving, but the replicas differ, and do not converge".to_owned(),
         Outcome::Recovered => format!("recovered, and safe: {kept}"),
         Outcome::Degraded => format!("degraded, but safe: {kept}"),
         Outcome::Stopped => format!("stopped, but safe: {kept}"),

@@ -317,8 +317,10 @@ fn repeated_work_is_explained_as_an_error_without_a_failure() {
     let mut run = Run::open("quorum-store-steady", 1, &mut tally);
     assert!(run.inject(action::variants('3').next().expect("an omission"), 0));
     run.watch(WAITS[0]);
+    let page = run.ask_why();
+    assert!(page.contains("has happened twice") && !page.contains("masked"), "{page}");
+    run.press("w");
     run.check_why();
-    assert!(run.lab().chains[0].finding.is_repeated_work());
     assert!(tally.broken.is_empty(), "{:#?}", tally.broken);
 }
 

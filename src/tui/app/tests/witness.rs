@@ -90,6 +90,8 @@ impl Witness {
         // One trace cannot show whether a fault has acted. `activation_tests` compares two.
         for (id, fault) in &mut self.faults {
             fault.has_acted = session.fault_history(*id).activated.is_some();
+            fault.is_blamed &= fault.has_acted;
+            fault.has_alert &= fault.has_acted;
         }
         for timed in session.past_inputs() {
             match timed.input {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::causes::{Chain, Step, explain_pending_request};
 use crate::faults;
 use crate::faults::FaultSpec;
-use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind, Requests};
+use crate::lab::assessment::{AssessedFault, Assessment, Error, Failure, FailureKind, Requests};
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::finding::format_count;
@@ -148,7 +148,7 @@ fn failure(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     else {
         return match explained {
             Some(chain) => (failure_name(&chain.finding), Vec::from_iter(example)),
-            None => no_failure(run, chain),
+            None => no_failure(run, chain, false),
         };
     };
     // The counts are those of the lanes.
@@ -167,12 +167,11 @@ fn failure(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
     (format!("{}{state}{size}", text.name), events.collect())
 }
 
-/// Says that nothing has failed, if that is so.
-pub(super) fn no_failure_line(lab: &Lab) -> Option<String> {
+/// Says that nothing has failed, if that is so. `is_contained` is whether the page shows why.
+pub(super) fn no_failure_line(lab: &Lab, is_contained: bool) -> Option<String> {
     let run = Assessment::with_scene(lab.session(), &lab.scene);
-    // A recap says by itself what has masked its fault.
     let chain = if lab.why.questions.open_recap().is_some() { None } else { lab.chains.first() };
-    run.failure().is_none().then(|| no_failure(&run, chain).0)
+    run.failure().is_none().then(|| no_failure(&run, chain, is_contained).0)
 }
 
 /// Says that attempts timed out although no request has failed.
@@ -183,7 +182,7 @@ fn attempts(run: &Assessment<'_>) -> Option<String> {
         .then(|| format!("{attempts} timed out, but no client has given up on its request."))
 }
 
-fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
+fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>, is_contained: bool) -> Content {
     let requests = &run.current.requests;
     let earlier = run.failure_lanes().first().map(|it| text::class_title(it.what.class()));
     let none = match (earlier, run.fault()) {
@@ -191,7 +190,8 @@ fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
         (Some(_), Some(it)) => format!("none since {}", it.fault.id),
         (Some(_), None) => "none lately".to_owned(),
     };
-    if chain.is_some_and(|it| it.finding.is_repeated_work()) {
+    let errors = run.current.errors.iter().filter_map(Error::finding);
+    if errors.chain(chain.map(|chain| &chain.finding)).any(Finding::is_repeated_work) {
         return (format!("{none}, but any side effect has happened twice"), Vec::new());
     }
     if run.violation().is_some() && run.cluster.has_clients {
@@ -217,7 +217,7 @@ fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
         let lasts = run.session.panel().stands(chain.finding.property, chain.finding.subject);
         !lasts && chain.finding.grade == Severity::Deviation && !chain.containment.is_empty()
     });
-    let is_masked = is_masked && run.violation().is_none();
+    let is_masked = (is_masked || is_contained) && run.violation().is_none();
     let name = if is_masked { "none so far: the fault is masked" } else { "none so far" };
     let since =
         run.fault().map_or_else(|| "Lately".to_owned(), |it| format!("Since {}", it.fault.id));

@@ -52,10 +52,8 @@ fn closing_line(lab: &Lab, sentences: &[Sentence<'_>]) -> Option<String> {
     if sentences.iter().any(|sentence| sentence.link == Link::Failure) {
         return None;
     }
-    let mut text = causal_chain_sections::no_failure_line(lab)?;
-    if sentences.iter().any(|sentence| sentence.link == Link::Containment) {
-        text.push_str(": the fault is masked");
-    }
+    let is_contained = sentences.iter().any(|sentence| sentence.link == Link::Containment);
+    let text = causal_chain_sections::no_failure_line(lab, is_contained)?;
     Some(as_sentence(&text, &Names::default()))
 }
 

@@ -77,10 +77,6 @@ pub(in crate::tui) fn verdict_word(
     run: &Assessment<'_>,
     verdict: Verdict<'_>,
 ) -> Option<(&'static str, StyleRole)> {
-    // The state's word, DIVERGED, is also that of an unsafe log.
-    if verdict.outcome == Outcome::Diverged {
-        return Some(("STALLED", StyleRole::Failure));
-    }
     let is_spreading = matches!(run.state, State::Spreading | State::Converged);
     if !is_vague(run.state)
         && !matches!(run.state, State::Failover | State::Injected)
@@ -99,7 +95,7 @@ pub(in crate::tui) fn verdict_word(
         Outcome::Delayed if is_lucky => ("DELAYED", StyleRole::Active),
         outcome if outcome.is_calm() && is_failed_over(run) => ("FAILOVER", StyleRole::Leader),
         Outcome::Tolerated | Outcome::Delayed => ("TOLERATED", StyleRole::Leader),
-        Outcome::Lagging(_) => ("LAGGING", StyleRole::Error),
+        Outcome::Lagging(_) | Outcome::Diverged => ("LAGGING", StyleRole::Error),
         Outcome::Recovered | Outcome::Resumed | Outcome::Cleared(_) => {
             ("RECOVERED", StyleRole::Leader)
         }

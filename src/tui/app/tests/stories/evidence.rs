@@ -98,7 +98,7 @@ fn a_verdict_and_its_steps_claim_no_more_than_the_run_shows() {
         ("hotstuff-steady", 2, "8s", "No side", "can vote"),
         ("hotstuff-steady", 2, "1", "By the quorum", "failover"),
         ("phi-accrual-steady", 2, "2k", "F1", "catch up"),
-        ("quorum-store-steady", 2, "8c", "Stalled", "masked"),
+        ("quorum-store-steady", 2, "8c", "replicas differ", "liveness failure"),
     ] {
         let mut run = Run::open(name, 1, &mut tally);
         run.aim_at(node);

@@ -81,6 +81,11 @@ pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
         }
         "Not detected yet" => !since_fault
             .any(|record| matches!(record.what, EventKind::Noted(ProtocolEvent::Buries(_)))),
+        other if other.starts_with("Serving, but the replicas differ") => {
+            let checked = session.verdicts();
+            let converges = checked.iter().find(|own| own.property == "converges");
+            failed == 0 && converges.is_some_and(|own| own.state != crate::oracles::State::Held)
+        }
         other if other.starts_with("Serving, but") => {
             failed == 0
                 && (stands("lacks acknowledged data")

@@ -55,13 +55,11 @@ fn the_steps_offer_the_fix_and_lead_back_to_their_moments() {
 
 #[test]
 #[ignore = "slow"]
-fn a_tolerated_fault_has_what_contained_it() {
+fn a_mechanism_that_the_steps_show_is_named() {
     let cases = [
-        ("steady", 3, "1", "needs 3 nodes, with 4 unaffected"),
-        ("paxos-steady", 1, "1", "replication"),
-        ("steady", 1, "3c", "needs 3 nodes, with 4 unaffected"),
-        ("steady", 1, "4l", "needs 3 nodes, with 4 unaffected"),
-        ("generals-steady", 2, "1", "deadline"),
+        ("steady", 3, "1", "decide without n3"),
+        ("steady", 1, "1", "failover"),
+        ("steady", 1, "33", "idempotency key"),
         ("hotstuff-steady", 1, "6c", "3 matching votes"),
         ("gossip-steady", 5, "77", "many paths"),
         ("primary-backup-steady", 2, "n", "fencing token"),

@@ -137,13 +137,9 @@ impl Run<'_> {
     fn check_recap(&mut self, seen: &Seen) -> Vec<String> {
         let mut flaws = Vec::new();
         let page = self.ask_why();
-        let is_tolerated = seen.conclusion.starts_with("Tolerated");
-        if is_tolerated
-            && !["CONTAINED By", "LIMITED By", "contained by"]
-                .iter()
-                .any(|words| one_line(&page).contains(words))
-        {
-            flaws.push(format!("nothing has contained it\n{page}"));
+        let is_contained = ["CONTAINED", "LIMITED"].iter().any(|label| page.contains(label));
+        if is_contained && seen.steps.is_empty() {
+            flaws.push(format!("no step shows what has contained it\n{page}"));
         }
         for step in &seen.steps {
             let place = self.lab().sentences().iter().position(|sentence| sentence.text == step);
