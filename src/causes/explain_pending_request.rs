@@ -81,8 +81,13 @@ pub(crate) fn explain(session: &Session) -> Option<(Chain, Brief)> {
     });
     let name = |fault, via| Named { fault, via, confirmed: Confirmed::Proposed };
     let mut errors: Vec<Finding> = steps.iter().map(|it| narrator.to_finding(it, None)).collect();
-    let harmed =
-        vec![Harmed { request: call.call, period, nodes: [node].into(), is_served_at_once: false }];
+    let harmed = vec![Harmed {
+        request: call.call,
+        period,
+        nodes: [node].into(),
+        is_served_at_once: false,
+        is_local_read: false,
+    }];
     let mut writer = BriefWriter::new(session, Some(&detector), harmed);
     steps.iter().zip(&errors).for_each(|(step, error)| writer.add(step, error));
     errors.order_by_key(|error| error.at);

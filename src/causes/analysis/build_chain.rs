@@ -192,9 +192,15 @@ impl CauseAnalysis {
         let harmed = original.measurements.harm.requests(harm, window).map(|(request, period)| {
             let nodes = fates.map(|it| it.nodes(request)).unwrap_or_default();
             let is_served_at_once = fates.is_some_and(|it| it.is_served_at_once(request));
-            Harmed { request, period, nodes, is_served_at_once }
+            let is_local_read = fates.is_some_and(|fates| fates.is_local_read(request));
+            Harmed { request, period, nodes, is_served_at_once, is_local_read }
         });
-        harmed.collect()
+        let mut harmed: Vec<Harmed> = harmed.collect();
+        // Reruns count a rejection as slow too, but what led to it does not explain a delay.
+        if let (Some(Harm::Slow), Some(fates)) = (self.failure_window.harm, fates) {
+            harmed.retain(|harmed| !fates.is_rejected(harmed.request));
+        }
+        harmed
     }
 
     /// Returns the harm that requests suffer in this failure. In a stall, they are at least slow.

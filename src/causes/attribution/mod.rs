@@ -51,7 +51,7 @@ pub(crate) enum Blame {
     Caused(Vec<Share>),
     /// There are wrong reads without the fault too, but fewer.
     Worsened(Share),
-    /// The fault does harm in one period, but the run without it has at least as much in all.
+    /// The fault does harm in one period, but the run without it has about as much in all, or more.
     Mixed,
     /// There is less harm without the fault, but only because other faults then hit other roles.
     ChangedLeader,

@@ -468,3 +468,20 @@ fn a_fault_that_causes_only_an_error_is_not_cleared() {
         assert_eq!(blames.get(&FaultId(2)).unwrap_or(&Blame::NotACause), &expected, "{step}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_fault_whose_harm_would_only_come_later_gets_no_count() {
+    // Without the first crash, n1 is still the primary when the second one hits it.
+    let text = r#"Scenario(title: "t", protocol: Pbft(), nodes: 3, until: "10s",
+        workload: Register(rate_per_second: 20), faults: [
+        (id: "a", at: "4420ms", until: "7432ms", fault: CrashStop(node: "n1")),
+        (id: "b", at: "7438ms", fault: CrashStop(node: "n1"))])"#;
+    for seed in [34, 1, 2] {
+        let mut session = Session::new(read_scenario("t", text).expect("valid"), seed);
+        wait(&mut session, 10_000);
+        let slow = u64::from(Assessment::of(&session).slow_requests());
+        let blame = &Attribution::complete(&session).blames()[&FaultId(1)];
+        assert!(blame.shares().iter().all(|share| share.drop * 3 >= slow), "{blame:?} of {slow}");
+    }
+}

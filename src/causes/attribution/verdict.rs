@@ -115,6 +115,12 @@ impl Judge<'_> {
             Share { effect, drop, sure: if has_doubt && sure > 0 { sure.min(drop) } else { drop } };
         Ok(match effect {
             _ if drop == 0 => Blame::Mixed,
+            // Most of the harm only moves to another period, so the difference is not its size.
+            Effect::Requests(Fate::Failed | Fate::Partial | Fate::Slow)
+                if drop * 2 < sure && !whole.has_dropped() =>
+            {
+                Blame::Mixed
+            }
             // One wrong read violates safety, so the explanation blames only what all of them need.
             Effect::Requests(Fate::Corrupt | Fate::Stale) if !is_needed => Blame::Worsened(share),
             _ => Blame::Caused(vec![share]),

@@ -4,6 +4,7 @@
 //! step for each fault, the one that held up the harmed requests, and the numbers of an overload.
 //! Importance only decides what fills the remaining room.
 
+use super::cluster_state::Impairment;
 use super::condition_kind::Bottleneck;
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::Fact;
@@ -220,7 +221,11 @@ fn leads_to(cause: &Fact, effect: &Fact) -> bool {
     let is_same_place = cause.node.is_none() || cause.node == effect.node;
     match (&cause.kind, &effect.kind) {
         (K::Attempts(_) | K::FailedWriteRead, _) => false,
-        (K::UnreadMessage, K::Decided { .. }) => cause.node == effect.node,
+        (K::LateCrash, K::QuorumLost { unavailable, .. }) => {
+            unavailable.iter().any(|(_, node)| cause.node == Some(*node))
+        }
+        (K::LateCrash, K::RoleImpaired { impairment: Impairment::Down, .. })
+        | (K::UnreadMessage, K::Decided { .. }) => cause.node == effect.node,
         (K::InRotation(..), K::ReportedInRotation) => is_same_place,
         (K::HeartbeatNotDue, K::Decided { .. }) => cause.node == effect.peer,
         (K::LoadRise { .. } | K::WorkersBlocked { .. }, K::OverCapacity { .. } | K::QueueFull)

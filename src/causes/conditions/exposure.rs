@@ -26,6 +26,17 @@ pub(crate) struct Harmed {
     pub nodes: BTreeSet<Address>,
     /// Whether the first running node that it reached served it without delay.
     pub is_served_at_once: bool,
+    /// Whether it is a read that one node answers without asking the others.
+    pub is_local_read: bool,
+}
+
+impl Harmed {
+    /// Returns whether the request has no need of what a condition says is missing.
+    pub(super) const fn bypasses(&self, kind: &ConditionKind) -> bool {
+        use ConditionKind as K;
+        self.is_local_read
+            && matches!(kind, K::QuorumLost { .. } | K::ImpairedQuorum { .. } | K::WeakLink { .. })
+    }
 }
 
 /// How a kind of condition holds up requests.

@@ -73,6 +73,7 @@ struct History {
     /// The request's keys in `handlers` and `in_flight`.
     events: Vec<EventId>,
     is_served: bool,
+    is_read: bool,
 }
 
 /// The attempts of every request that is open, failed or was slow.
@@ -82,6 +83,7 @@ pub(crate) struct RequestFates {
     is_service_graph: bool,
     /// Whether a refusal is a correct answer, such as that another value is already chosen.
     may_decline: bool,
+    runs_transactions: bool,
     requests: BTreeMap<Request, History>,
     /// The requests that a client worked on while it handled an event. A timer cites the event that
     /// armed it, and only this leads from the timer back to its request. A burst starts several.
@@ -98,7 +100,14 @@ impl RequestFates {
     pub fn new(scenario: &Scenario) -> RequestFates {
         let (slo, is_service_graph) = (scenario.bounds.on_time, scenario.services().is_some());
         let may_decline = scenario.protocol.facts().refused_write != RefusedWrite::Failure;
-        RequestFates { slo, is_service_graph, may_decline, ..RequestFates::default() }
+        let runs_transactions = scenario.protocol.facts().runs_transactions;
+        RequestFates {
+            slo,
+            is_service_graph,
+            may_decline,
+            runs_transactions,
+            ..RequestFates::default()
+        }
     }
 
     pub fn observe(&mut self, record: &Record) {
@@ -222,12 +231,11 @@ impl RequestFates {
 
     fn on_report(&mut self, record: &Record, report: &ClientReport, handler: EventId) {
         match *report {
-            ClientReport::Called { call, .. } => {
+            ClientReport::Called { call, op, .. } => {
                 let (request, events) = ((call.client, call.serial), vec![record.id]);
-                self.requests.insert(
-                    request,
-                    History { called: record.at, attempts: vec![], events, is_served: false },
-                );
+                let is_read = matches!(op, Op::Read { .. });
+                let history = History { called: record.at, events, is_read, ..History::default() };
+                self.requests.insert(request, history);
                 self.link(handler, request);
             }
             ClientReport::Returned { call, outcome, .. } => {
@@ -294,6 +302,17 @@ impl RequestFates {
         self.requests
             .get(&request)
             .is_some_and(|it| it.is_served && it.attempts.iter().all(is_no_wait))
+    }
+
+    /// Returns whether a request is a read in a commit protocol, which one participant answers alone.
+    pub fn is_local_read(&self, request: Request) -> bool {
+        self.runs_transactions && self.requests.get(&request).is_some_and(|history| history.is_read)
+    }
+
+    /// Returns whether a request ended with a rejection or an abort.
+    pub fn is_rejected(&self, request: Request) -> bool {
+        let last = self.requests.get(&request).and_then(|history| history.attempts.last());
+        last.is_some_and(|attempt| attempt.fate == Some(Fate::Rejected))
     }
 
     /// Lists the nodes to which the attempts of a harmed request were sent.

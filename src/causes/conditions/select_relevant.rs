@@ -14,7 +14,9 @@ use super::exposure::{self, Exposure, Harmed, Period, Reach};
 use super::step::Step;
 use super::{Focus, choose_steps, fault_links, violation};
 use crate::sim::collections::{SmallMap, Sort};
-use crate::sim::{Address, DecisionKind, EventId, FaultId, FaultPrimitive, Instant, Span};
+use crate::sim::{
+    Address, DecisionKind, DropReason, EventId, FaultId, FaultPrimitive, Instant, Span,
+};
 
 /// An abnormal condition is blamed on the faults only if it is more than this many times as long,
 /// or as frequent, as in the rerun without them.
@@ -84,6 +86,7 @@ pub(crate) fn explanation_steps<'a>(
     });
     relevant
         .retain(|condition| end_of_wait(condition, log).is_none_or(|end| !failure.outlasts(end)));
+    relevant.retain(|condition| !failure.precedes_effect_of(condition, log));
     let mut groups: BTreeMap<_, Vec<&Condition>> = BTreeMap::new();
     for condition in relevant {
         let fact = &condition.fact;
@@ -208,6 +211,8 @@ impl Failure<'_> {
         // Clients do not ask the nodes' failure detector where to send a request.
         let is_bystander = *kind == ConditionKind::AwaitingDetection { is_lease: false }
             && self.focus.subject.is_some();
+        let bypassing = self.harmed.iter().filter(|request| request.bypasses(kind)).count();
+        let is_bypassed = bypassing * 100 > self.harmed.len() * (100 - ON_PATH_PERCENT);
         let place = (condition.fact.node, condition.fact.peer);
         // Skip a condition that began before the first fault blamed for the failure, or that an
         // unrelated fault caused.
@@ -221,6 +226,7 @@ impl Failure<'_> {
             && !is_empty
             && !is_fleeting
             && !is_bystander
+            && !is_bypassed
             && condition.extent(self.lead_up) > 0
             && !self.is_told_by_outcomes(condition)
             && !(self.is_itself)(condition)
@@ -236,6 +242,22 @@ impl Failure<'_> {
             let (began, ended) = request.period;
             end.0 < began.0.midpoint(ended.0)
         })
+    }
+
+    /// Returns whether a condition is a loss of data at a node that was still down, or barely back,
+    /// when the last harmed request began. Those requests missed the node, and not its data.
+    fn precedes_effect_of(&self, condition: &Condition, log: &ConditionLog) -> bool {
+        if condition.fact.kind != ConditionKind::DiskLoss {
+            return false;
+        }
+        let Some(latest) = self.harmed.iter().map(|request| request.period.0).max() else {
+            return false;
+        };
+        let missed = log.conditions.iter().filter(|other| {
+            other.fact.kind == ConditionKind::Dropped(DropReason::Down)
+                && other.fact.peer == condition.fact.node
+        });
+        missed.flat_map(Condition::events).any(|event| latest < event.record.at + LEAD_MAX)
     }
 
     /// Returns whether a condition must be mentioned even if it also occurs without the faults.

@@ -60,8 +60,6 @@ pub(crate) struct Line {
 #[derive(Clone, Debug)]
 pub(crate) struct Brief {
     pub question: String,
-    #[cfg_attr(not(feature = "terminal"), expect(dead_code, reason = "only a report needs it"))]
-    pub is_of_aborts: bool,
     /// In causal order.
     pub lines: Vec<Line>,
     /// The records that prove a single violation. Empty for an outage.
@@ -544,7 +542,6 @@ impl<'a> BriefWriter<'a> {
         let is_exact = |it: &&Reruns| it.without.values().all(|count| *count == 0);
         Brief {
             question: said.question,
-            is_of_aborts,
             lines,
             witnesses: if is_outage { Vec::new() } else { finding.evidence.clone() },
             values: self.values,

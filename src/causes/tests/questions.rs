@@ -286,7 +286,7 @@ fn one_abort_is_traced_to_the_lost_vote() {
     assert_eq!(analysis.finish().faults.len(), 1);
     let brief = analysis.brief(&session);
     let mark = told(&analysis, &brief).into_iter().find(|it| it.0.is_deciding).map(|it| it.1.peer);
-    assert!(brief.is_of_aborts && mark == Some(Some(Address::Node(3))), "{brief:#?}");
+    assert!(brief.question.contains("abort") && mark == Some(Some(Address::Node(3))), "{brief:#?}");
 }
 
 #[test]

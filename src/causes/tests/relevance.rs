@@ -375,3 +375,38 @@ fn a_fault_that_was_healed_long_ago_does_not_contribute_to_a_new_outage() {
         assert!(!blamed.is_empty() && !blamed.contains(&FaultId(1)), "{blamed:?}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn aborted_writes_do_not_explain_slow_reads() {
+    let case = Case(
+        r#"protocol: ThreePhaseCommit(), nodes: 5, until: "5s",
+            workload: Register(rate_per_second: 50, keys: 1000)"#,
+        &[r#"at: "2s", fault: SendOmission(node: Node("n3"), rate: 0.5)"#],
+    );
+    let mut checked = 0;
+    for seed in 1..=6 {
+        let (session, analysis) = case.explain(seed);
+        let brief = analysis.brief(&session);
+        if Harm::of(&analysis.chain().finding) != Some(Harm::Slow) {
+            continue;
+        }
+        checked += 1;
+        for (line, fact, _) in told(&analysis, &brief) {
+            let is_of_commit = matches!(fact.kind, K::ImpairedQuorum { .. }) && line.is_deciding;
+            assert!(!is_of_commit && fact.kind.id() != "missing vote", "{:#?}", brief.lines);
+        }
+    }
+    assert!(checked > 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_lost_disk_does_not_explain_a_delay_while_its_node_is_down() {
+    let case = Case(
+        r#"protocol: Raft(), nodes: 3, until: "5s""#,
+        &[r#"at: "2s", fault: CrashRecovery(node: Leader, disk: Wiped, down: "2s")"#],
+    );
+    let errors = case.explain(1).1.chain().errors;
+    assert!(errors.iter().all(|error| error.property != K::DiskLoss.id()), "{errors:#?}");
+}

@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use super::collect_run_data::{Measured, Request};
+use crate::causes::counterfactual::rerun::GRACE;
 use crate::cli::output::text_layout::{capitalised, count, format_thousands};
 use crate::lab::session::read_checker::BadRead;
 use crate::lab::session::request_log::Status;
-use crate::oracles::client_harm::Harm;
 use crate::oracles::display_names::{Category, FailureClass, PropertyNames};
 use crate::oracles::errors::integrity;
 use crate::oracles::failures::windowed_slos::{FRESH, SERVED, SLOWDOWN_KIND, WHOLE};
@@ -54,7 +54,7 @@ pub struct Impact<'a> {
     pub first: &'a Finding,
     /// How many of the counted requests timed out.
     timed_out: u64,
-    pub rejected: u64,
+    rejected: u64,
 }
 
 /// Groups `findings` by property and counts the impact of each group, worst first.
@@ -83,6 +83,21 @@ pub fn impacts<'a>(
     impacts
 }
 
+/// Counts the impacts of the whole run, worst first. Every failed request counts, as in the lanes.
+pub fn of_whole_run(run: &Measured) -> Vec<Impact<'_>> {
+    let mut all = impacts(run, &Vec::from_iter(&run.violations), (Instant::ZERO, run.end));
+    let failed: Vec<&Request> =
+        run.requests.iter().filter(|request| request.status.is_failed()).collect();
+    for impact in &mut all {
+        if impact.first.property == available::KIND.property
+            && let Some(whole) = Impact::of_requests(impact.unit, impact.first, &failed)
+        {
+            *impact = whole;
+        }
+    }
+    all
+}
+
 fn property_impacts<'a>(
     run: &Measured,
     findings: &[&'a Finding],
@@ -94,13 +109,7 @@ fn property_impacts<'a>(
         let period = (first.at, last.at);
         Impact { unit, count: count as u64, period, first, timed_out: 0, rejected: 0 }
     };
-    let of_requests = |unit, requests: Vec<&Request>| {
-        let period = (requests.first()?.ended, requests.last()?.ended);
-        let timed_out =
-            requests.iter().filter(|request| request.status == Status::TimedOut).count() as u64;
-        let rejected = requests.iter().filter(|it| it.status == Status::Rejected).count() as u64;
-        Some(Impact { period, timed_out, rejected, ..counted(unit, requests.len()) })
-    };
+    let of_requests = |unit, requests: Vec<&Request>| Impact::of_requests(unit, first, &requests);
     let calls: BTreeSet<_> = findings.iter().filter_map(|finding| request_id(finding)).collect();
     let mut impacts: Vec<Impact> = Vec::new();
     if [linearizable::KIND.property, regular_register::KIND.property].contains(&property) {
@@ -121,13 +130,17 @@ fn property_impacts<'a>(
         requests.retain(|request| request.ended >= since.min(first.at));
         impacts.extend(of_requests(unit, requests));
     } else if property == available::KIND.property {
-        let failed = run.requests.iter().filter(|request| calls.contains(&request.operation.call));
-        impacts.extend(of_requests(ImpactUnit::FailedRequest, failed.collect()));
+        impacts.extend(of_requests(ImpactUnit::FailedRequest, failed_requests(run, &calls, since)));
     } else if property == latency_slo::KIND.property {
+        // A late abort is a failed request, and is not counted twice.
+        let slow = run.requests.iter().filter(|request| {
+            calls.contains(&request.operation.call) && request.status != Status::Rejected
+        });
         impacts.push(if run.overdue().any(|request| calls.contains(&request.call)) {
             counted(ImpactUnit::OverdueRequest, run.overdue().count())
         } else {
-            counted(ImpactUnit::SlowRequest, findings.len())
+            of_requests(ImpactUnit::SlowRequest, slow.collect())
+                .unwrap_or_else(|| counted(ImpactUnit::SlowRequest, findings.len()))
         });
     } else if first.grade == Severity::Failure && !calls.is_empty() {
         // The branches above handle the other client-visible failures, so findings that name a
@@ -144,6 +157,28 @@ fn property_impacts<'a>(
         impacts.push(counted(unit, findings.len()));
     }
     impacts
+}
+
+/// Lists the failed `calls`, and the rejections around them that no oracle has reported because a
+/// write succeeded in between.
+fn failed_requests<'a>(
+    run: &'a Measured,
+    calls: &BTreeSet<(Address, u32)>,
+    since: Instant,
+) -> Vec<&'a Request> {
+    let is_own = |request: &&Request| calls.contains(&request.operation.call);
+    let ends: Vec<Instant> =
+        run.requests.iter().filter(is_own).map(|request| request.ended).collect();
+    let (Some(&first), Some(&last)) = (ends.first(), ends.last()) else { return Vec::new() };
+    let period = since.max(Instant(first.0.saturating_sub(GRACE.0)))..=last + GRACE;
+    let outages = run.violations.iter().filter(|found| found.property == available::KIND.property);
+    let reported: BTreeSet<_> = outages.filter_map(request_id).collect();
+    let is_unreported = |request: &Request| {
+        request.status.is_failed()
+            && period.contains(&request.ended)
+            && !reported.contains(&request.operation.call)
+    };
+    run.requests.iter().filter(|request| is_own(request) || is_unreported(request)).collect()
 }
 
 fn request_id(finding: &Finding) -> Option<(Address, u32)> {
@@ -187,20 +222,22 @@ fn bad_window_requests<'a>(
     Some((unit, requests.collect()))
 }
 
-impl Impact<'_> {
-    pub fn names(&self) -> PropertyNames {
-        display_names::for_property(self.first.property)
+impl<'a> Impact<'a> {
+    fn of_requests(unit: ImpactUnit, first: &'a Finding, requests: &[&Request]) -> Option<Self> {
+        let with =
+            |status| requests.iter().filter(|request| request.status == status).count() as u64;
+        Some(Impact {
+            unit,
+            count: requests.len() as u64,
+            period: (requests.first()?.ended, requests.last()?.ended),
+            first,
+            timed_out: with(Status::TimedOut),
+            rejected: with(Status::Rejected),
+        })
     }
 
-    /// Returns what the counted requests suffered, if the short explanation has a sentence for that.
-    pub fn harm(&self) -> Option<Harm> {
-        match self.unit {
-            ImpactUnit::FailedRequest if self.timed_out == self.count => Some(Harm::Unanswered),
-            ImpactUnit::FailedRequest => Some(Harm::Failed),
-            ImpactUnit::PartialResponse => Some(Harm::Partial),
-            ImpactUnit::SlowRequest => Some(Harm::Slow),
-            _ => None,
-        }
+    pub fn names(&self) -> PropertyNames {
+        display_names::for_property(self.first.property)
     }
 
     pub fn is_no_progress(&self) -> bool {

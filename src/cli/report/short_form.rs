@@ -8,10 +8,6 @@ use crate::causes::{Brief, Line, Stage};
 use crate::cli::explain_run::ExplainedChain;
 use crate::cli::output::text_layout::{join_with_and, wrap_hanging};
 use crate::lab::Change;
-use crate::lab::Names;
-use crate::lab::text::narration::as_sentence;
-use crate::lab::text::statements;
-use crate::oracles::client_harm::Harm;
 
 /// The width of the labels, such as `partial fix`.
 const LABEL: usize = 11;
@@ -45,20 +41,7 @@ impl ReportContext<'_> {
         let chain = *worst.chains.first()?;
         let explained = self.explained.iter().find(|it| std::ptr::eq(&raw const it.chain, chain));
         let brief = explained.map(|it| &it.brief).or(pending)?;
-        let (mut question, mut lines) = (brief.question.clone(), brief.lines.clone());
-        // An incident can join several chains, and the verdict counts the requests of all.
-        if let (Some(harm), Some(last)) = (worst.worst().harm(), lines.last_mut())
-            && Harm::of(&chain.finding).is_some_and(Harm::is_per_request)
-        {
-            let impact = worst.worst();
-            let said = if brief.is_of_aborts && impact.rejected == impact.count {
-                statements::of_aborts(impact.count)
-            } else {
-                statements::of_outage(harm, impact.count)
-            };
-            (question, last.text) =
-                (said.question, as_sentence(&said.statement, &Names::default()));
-        }
+        let (question, lines) = (brief.question.clone(), brief.lines.clone());
         let also = |incident: &ViolationGroup| {
             let cause = join_with_and(&Vec::from_iter(incident.main_faults()), "and");
             let cause = if incident.is_confirmed() { format!(" ({cause})") } else { String::new() };

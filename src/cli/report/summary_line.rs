@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use unicode_width::UnicodeWidthStr;
 
-use super::count_impact::{Impact, ImpactUnit, count_unsuccessful, impacts};
+use super::count_impact::{Impact, ImpactUnit, count_unsuccessful, of_whole_run};
 use super::format_times_and_ids::reformat_times_and_ids;
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
@@ -15,8 +15,8 @@ use crate::lab::assessment::Grade;
 use crate::lab::assessment::{Assessment, Unobserved};
 use crate::lab::session::read_checker::BadRead;
 use crate::lab::session::request_log::Status;
+use crate::oracles::Severity;
 use crate::oracles::finding::format_exact;
-use crate::oracles::{Finding, Severity};
 use crate::sim::{Instant, Outcome};
 
 pub const fn grade_word(grade: Grade) -> &'static str {
@@ -55,8 +55,7 @@ impl ReportContext<'_> {
         incidents: &[ViolationGroup],
         unmet: (usize, usize),
     ) -> String {
-        let violations: Vec<&Finding> = self.run.violations.iter().collect();
-        let impacts = impacts(self.run, &violations, (Instant::ZERO, self.run.end));
+        let impacts = of_whole_run(self.run);
         let (mut effects, causes) = match impacts.first() {
             Some(worst) => (self.effect_sentences(worst), self.cause_sentences(incidents, worst)),
             None => self.without_violations(),
@@ -107,8 +106,7 @@ impl ReportContext<'_> {
     /// Returns a second summary line, about failed requests or a stall. It is needed only if the
     /// main summary line reports a safety violation, and so does not mention the outage.
     pub fn outage_line(&self, incidents: &[ViolationGroup]) -> Option<String> {
-        let violations: Vec<&Finding> = self.run.violations.iter().collect();
-        let impacts = impacts(self.run, &violations, (Instant::ZERO, self.run.end));
+        let impacts = of_whole_run(self.run);
         impacts.first().filter(|worst| worst.unit.is_safety())?;
         let outage = impacts
             .iter()

@@ -38,6 +38,18 @@ fn representative(nodes: &BTreeMap<Address, Vec<Rates>>) -> Option<(Option<Addre
     })
 }
 
+/// Gives the mean, unless a second in the chart below the sentence would be well above it.
+fn describe_handled(seconds: &[Rates]) -> Option<String> {
+    let handled = seconds.iter().map(|rates| u64::from(rates.handled));
+    let (least, most) = (handled.clone().min()?, handled.max()?);
+    let mean = total(seconds, |rates| rates.handled) / seconds.len() as u64;
+    Some(if most * 4 > mean * 5 {
+        format!("{} to {}", rounded(least), rounded(most))
+    } else {
+        format!("about {}", rounded(mean))
+    })
+}
+
 fn capacity_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     let ConditionKind::OverCapacity { bottleneck, unavailable } = &it.fact.kind else {
         return None;
@@ -69,6 +81,7 @@ fn capacity_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<St
     } else {
         "requests"
     };
+    let handled = describe_handled(&seconds)?;
     let capacity = match (mean(|it| it.handled), bottleneck) {
         (0, Bottleneck::Consumers) => "its consumers finish hardly any".to_owned(),
         (rate, Bottleneck::Consumers) => {
@@ -76,7 +89,7 @@ fn capacity_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<St
         }
         (0, _) => "completes hardly any".to_owned(),
         (rate, Bottleneck::Dependency) => format!("completes only about {}", rounded(rate)),
-        (rate, _) => format!("can handle only about {}", rounded(rate)),
+        _ => format!("can handle only {handled}"),
     };
     let meanwhile = while_unavailable(narrator, unavailable);
     Some(format!("{meanwhile}{who} gets {load} {work} a second, but {capacity}"))
@@ -85,6 +98,15 @@ fn capacity_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<St
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_capacity_that_varies_widely_is_a_range() {
+        let told = |rates: [u32; 2]| {
+            describe_handled(&rates.map(|handled| Rates { arrived: 500, handled }))
+        };
+        assert_eq!(told([52, 98]).as_deref(), Some("52 to 98"));
+        assert_eq!(told([76, 84]).as_deref(), Some("about 80"));
+    }
 
     #[test]
     fn nodes_share_a_figure_only_if_it_fits_each_of_them() {

@@ -100,8 +100,9 @@ pub(crate) fn is_link(error: &Finding, harm: Harm, can_miss_writes: bool) -> boo
 
 /// Returns whether a step is the protocol responding to an error as it is designed to.
 pub(crate) fn is_reaction(step: &Finding) -> bool {
-    const REACTIONS: [&str; 14] = [
+    const REACTIONS: [&str; 15] = [
         "elected",
+        "still heard",
         "leader timeout",
         "election timeout",
         "view timeout",

@@ -174,8 +174,10 @@ pub(super) fn check(
         let said: u64 = impacts.iter().filter(|it| it.unit == unit).map(|it| it.count).sum();
         let found = trace.client_requests().filter(|it| is_harmed(it)).count() as u64;
         // An abort is normal, and counts only during an outage.
-        let is_abort = |it: &&RawRequest| {
-            unit == ImpactUnit::FailedRequest && it.outcome == Some(Outcome::Refused)
+        // A request that is rejected late counts as failed, and not as slow too.
+        let is_abort = |it: &&RawRequest| match unit {
+            ImpactUnit::FailedRequest => it.outcome == Some(Outcome::Refused),
+            _ => it.is_rejected(),
         };
         let least =
             trace.client_requests().filter(|it| is_harmed(it) && !is_abort(it)).count() as u64;
@@ -211,4 +213,22 @@ pub(super) fn check(
             faults.iter().map(|it| &it.fault).filter(|it| ids.contains(&it.id)).collect();
         verdicts.judge("summary", names_right_nodes(trace, &cause, &blamed), || summary.clone());
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_summary_counts_every_failed_request() {
+    let text = r#"Scenario(title: "t", protocol: TwoPhaseCommit(), nodes: 4, until: "5s",
+        workload: Register(rate_per_second: 50, keys: 20),
+        faults: [(id: "f", at: "2s", fault: CrashRecovery(node: "n4", down: "2s"))])"#;
+    let mut session = Session::new(crate::lab::read_scenario("t", text).expect("it is valid"), 1);
+    session.advance_to(crate::sim::Instant(5_000_000), u64::MAX);
+    let trace = Trace::of(&session);
+    let failed =
+        trace.client_requests().filter(|request| request.is_unanswered() || request.is_rejected());
+    let run = Measured::of_session(&session);
+    let context =
+        ReportContext { session: &session, run: &run, faults: &[], services: None, explained: &[] };
+    let summary = context.summary(Grade::Unavailable, &[], (0, 0));
+    assert!(summary.starts_with(&format!("{} ", failed.count())), "{summary}");
 }
