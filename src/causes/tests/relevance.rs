@@ -388,12 +388,18 @@ fn aborted_writes_do_not_explain_slow_reads() {
     for seed in 1..=6 {
         let (session, analysis) = case.explain(seed);
         let brief = analysis.brief(&session);
-        if Harm::of(&analysis.chain().finding) != Some(Harm::Slow) {
+        let trace = Trace::of(&session);
+        let (reads, writes): (Vec<&super::RawRequest>, _) = trace
+            .client_requests()
+            .filter(|request| !request.is_rejected())
+            .filter(|request| request.latency(trace.end) > trace.scenario.bounds.on_time)
+            .partition(|request| matches!(request.op, Op::Read { .. }));
+        if Harm::of(&analysis.chain().finding) != Some(Harm::Slow) || reads.len() <= writes.len() {
             continue;
         }
         checked += 1;
-        for (line, fact, _) in told(&analysis, &brief) {
-            let is_of_commit = matches!(fact.kind, K::ImpairedQuorum { .. }) && line.is_deciding;
+        for (_, fact, _) in told(&analysis, &brief) {
+            let is_of_commit = matches!(fact.kind, K::ImpairedQuorum { .. });
             assert!(!is_of_commit && fact.kind.id() != "missing vote", "{:#?}", brief.lines);
         }
     }

@@ -41,7 +41,7 @@ impl ReportContext<'_> {
         let chain = *worst.chains.first()?;
         let explained = self.explained.iter().find(|it| std::ptr::eq(&raw const it.chain, chain));
         let brief = explained.map(|it| &it.brief).or(pending)?;
-        let (question, lines) = (brief.question.clone(), brief.lines.clone());
+        let lines = brief.lines.clone();
         let also = |incident: &ViolationGroup| {
             let cause = join_with_and(&Vec::from_iter(incident.main_faults()), "and");
             let cause = if incident.is_confirmed() { format!(" ({cause})") } else { String::new() };
@@ -52,7 +52,7 @@ impl ReportContext<'_> {
         notes.extend((!others.is_empty()).then(|| Note::new("also", others.join(". ") + ".")));
         let legend = lines.iter().rev().find_map(|line| brief.values.legend(&line.text));
         notes.extend(legend.map(|it| Note::new("notation", it)));
-        Some(ShortForm { question, lines, notes })
+        Some(ShortForm { question: brief.question.clone(), lines, notes })
     }
 }
 

@@ -41,7 +41,8 @@ fn representative(nodes: &BTreeMap<Address, Vec<Rates>>) -> Option<(Option<Addre
 /// Gives the mean, unless a second in the chart below the sentence would be well above it.
 fn describe_handled(seconds: &[Rates]) -> Option<String> {
     let handled = seconds.iter().map(|rates| u64::from(rates.handled));
-    let (least, most) = (handled.clone().min()?, handled.max()?);
+    let least = handled.clone().min()?;
+    let most = handled.max()?;
     let mean = total(seconds, |rates| rates.handled) / seconds.len() as u64;
     Some(if most * 4 > mean * 5 {
         format!("{} to {}", rounded(least), rounded(most))
