@@ -18,6 +18,7 @@ use crate::causes::conditions::step::Step;
 use crate::causes::conditions::throughput::Throughput;
 use crate::causes::counterfactual::broken_rule;
 use crate::causes::{Chain, Reruns, explain_pending_request};
+use crate::lab::assessment::Assessment;
 use crate::lab::scenario::QuorumRule;
 use crate::lab::session::request_log::Status;
 use crate::lab::session::scenario_variant::as_written;
@@ -503,7 +504,8 @@ impl<'a> BriefWriter<'a> {
         let line = |stage, text| Line::new(stage, text, finding.at, own(proof(session, finding)));
         let [rule, breach] = self.broken_rule(finding);
         lines.splice(0..0, rule.clone());
-        let is_failure = matches!(finding.grade, Severity::Failure | Severity::Stall);
+        let is_failure = matches!(finding.grade, Severity::Failure | Severity::Stall)
+            && !Assessment::of(session).is_error(finding);
         let has_gap = chain.has_gap(session);
         let gap =
             has_gap.then(|| "the analysis cannot tell how this leads to the failure".to_owned());

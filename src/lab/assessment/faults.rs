@@ -105,6 +105,8 @@ impl AssessedFault {
 
     /// Returns the time of the latest repair: healing or a failover.
     pub(super) fn repaired(&self) -> Option<Instant> {
+        // The end of a latent fault repairs nothing.
+        self.activated?;
         self.healed.max(self.failover.map(|(at, _)| at))
     }
 }

@@ -43,10 +43,9 @@ pub(crate) use crate::lab::session::fault_log::Noticed;
 use crate::lab::session::request_log::Counts;
 use crate::lab::trace_queries::service_traffic::Flow;
 use crate::lab::{FaultStatus, Session};
-use crate::oracles::Finding;
-use crate::oracles::Severity;
 use crate::oracles::errors::gray_failure;
 use crate::oracles::progress::convergence;
+use crate::oracles::{Finding, Severity, Subject};
 pub(crate) use crate::protocols::facts::{Leadership, Sign};
 use crate::sim::{Instant, Span, WorldSnapshot};
 
@@ -140,6 +139,16 @@ impl<'a> Assessment<'a> {
             .rfind(|other| other.stage == FaultStatus::Active && other.fault.id != own)
     }
 
+    /// Returns whether another fault has been active since this one began. Only a rerun can then
+    /// tell which of them has done harm.
+    pub(crate) fn has_rival(&self, fault: &AssessedFault) -> bool {
+        self.faults.iter().any(|other| {
+            other.fault.id != fault.fault.id
+                && other.activated.is_some()
+                && other.healed.is_none_or(|healed| healed > fault.onset)
+        })
+    }
+
     /// Returns the newest unhealed fault. One that stays latent gives way to one that acts, except in
     /// a lesson, whose text is about the fault that it has just injected.
     pub(crate) fn active_fault(&self) -> Option<&AssessedFault> {
@@ -172,7 +181,12 @@ impl<'a> Assessment<'a> {
         match finding.grade {
             // Clients that wait for a crashed or slow leader see failures at healthy nodes too.
             _ if properties::is(finding, &[&gray_failure::KIND]) => {
-                self.faults.is_empty() || self.faults.iter().any(AssessedFault::is_gray)
+                let is_its_own = |fault: &AssessedFault| match finding.subject {
+                    Subject::Node(node) if self.flow.is_none() => fault.targets.contains(&node),
+                    _ => true,
+                };
+                self.faults.is_empty()
+                    || self.faults.iter().any(|fault| fault.is_gray() && is_its_own(fault))
             }
             Severity::Deviation | Severity::Breach => true,
             Severity::Stall => self.is_masked_divergence(finding),

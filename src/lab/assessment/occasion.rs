@@ -1,10 +1,12 @@
 //! The injection or repair that the screen is about.
 
-use std::collections::BTreeMap;
-
+use super::FaultEffect;
 use crate::lab::tour::Tour;
 use crate::lab::{Fault, Session};
-use crate::sim::{Input, Instant};
+use crate::sim::{Input, Instant, Span};
+
+/// The most time between the inputs of one key.
+const ONE_KEY: Span = Span(100);
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Occasion {
@@ -19,24 +21,28 @@ impl Occasion {
         if session.is_in_lesson() || Tour::of(session).is_none() {
             return None;
         }
-        // The end of a latent fault changes nothing, so it does not displace another fault's repair.
-        let mut latent_ends = BTreeMap::new();
-        for timed in session.past_inputs().iter().rev() {
-            let (id, repaired) = match timed.input {
-                Input::Inject(id, _) => (id, latent_ends.get(&id).copied()),
-                Input::Heal(id) if session.fault_history(id).activated.is_some() => {
-                    (id, Some(timed.at))
+        let inputs = session.past_inputs();
+        let last = inputs.iter().rposition(|timed| !matches!(timed.input, Input::Set { .. }))?;
+        let is_repair = matches!(inputs[last].input, Input::Heal(_));
+        let faults = session.faults();
+        let find = |id| faults.iter().map(|(fault, _)| fault).find(|fault| fault.id == id);
+        // One key may have healed several faults, a microsecond apart.
+        let at = inputs[last].at;
+        let mut candidates = Vec::new();
+        for timed in inputs[..=last].iter().rev() {
+            match timed.input {
+                Input::Inject(id, _) if !is_repair => {
+                    return Some(Occasion { fault: find(id)?.clone(), at, is_repair });
                 }
-                Input::Heal(id) => {
-                    latent_ends.insert(id, timed.at);
-                    continue;
-                }
-                Input::Set { .. } => continue,
-            };
-            let (fault, _) = session.faults().into_iter().find(|(fault, _)| fault.id == id)?;
-            let at = repaired.unwrap_or(timed.at);
-            return Some(Occasion { fault, at, is_repair: repaired.is_some() });
+                Input::Heal(id) if at.since(timed.at) <= ONE_KEY => candidates.extend(find(id)),
+                _ => break,
+            }
         }
-        None
+        // A node that returns says most, and the end of a latent fault least.
+        let fault = candidates.into_iter().min_by_key(|fault| {
+            let is_latent = session.fault_history(fault.id).activated.is_none();
+            (is_latent, FaultEffect::from_fault(&fault.spec).keeps_harming())
+        })?;
+        Some(Occasion { fault: fault.clone(), at, is_repair })
     }
 }

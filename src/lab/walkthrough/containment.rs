@@ -40,6 +40,12 @@ pub(crate) enum Mechanism {
 impl Containment {
     /// Returns `None` if no step shows a mechanism, or if the run belies it.
     pub fn of(run: &Assessment<'_>, steps: &[KeyEvent]) -> Option<Containment> {
+        // The steps of a repair show how the harm has ended, and not what has limited it. Beside
+        // another fault, a mechanism may have acted in vain.
+        let is_repair = run.occasion.as_ref().is_some_and(|occasion| occasion.is_repair);
+        if is_repair || run.has_rival(run.fault()?) {
+            return None;
+        }
         let has_failed = steps.iter().any(|step| {
             matches!(
                 step.fact,
@@ -90,7 +96,8 @@ fn shown_by(run: &Assessment<'_>, step: &KeyEvent) -> Option<Mechanism> {
         F::LearnsOutcome { .. } => Mechanism::LoggedVote,
         F::Unlock { .. } => Mechanism::Termination,
         F::RecognisesDuplicate => Mechanism::Deduplication,
-        F::MakesUp { .. } => Mechanism::CatchUp,
+        // Catching up does nothing for the requests that have suffered before.
+        F::MakesUp { .. } if run.failure().is_none() => Mechanism::CatchUp,
         F::ReachesAll { .. } => Mechanism::RandomPeers,
         F::Cleared { .. } => Mechanism::Refutation,
         _ => return None,

@@ -72,8 +72,8 @@ pub(crate) enum Missed {
         first: u64,
         last: u64,
     },
-    /// The number of keys of which another replica has a newer version.
-    Keys(usize),
+    /// Most replicas have a newer version of some keys.
+    Keys,
     /// The primary's data has changed.
     Data,
     /// This participant does not know how a transaction has ended.

@@ -36,10 +36,6 @@ impl<'a> Requests<'a> {
         self.0.get(&topic)
     }
 
-    pub fn all(&self) -> impl Iterator<Item = &Request<'a>> {
-        self.0.values()
-    }
-
     fn read(&mut self, client: Address, record: &'a Record) -> Option<()> {
         match record.what {
             EventKind::Client(ClientReport::Called { call, op }) => {

@@ -26,8 +26,6 @@ pub(super) struct Trace<'a> {
     /// The cluster at the end of the trace.
     pub cluster: Cluster,
     pub requests: Requests<'a>,
-    /// Whether another fault has been active at the same time. Only a rerun can then tell which of
-    /// them has made a request suffer.
     pub has_rival: bool,
     records: Vec<&'a Record>,
 }
@@ -158,11 +156,7 @@ impl<'a> Trace<'a> {
         let ids = fault.injected.0.saturating_sub(EARLIER_RECORDS)..session.next_record().0;
         let records: Vec<&Record> = ids.filter_map(|id| session.record(EventId(id))).collect();
         let requests = Requests::of(&records);
-        let has_rival = run.faults.iter().any(|other| {
-            other.fault.id != id
-                && other.activated.is_some()
-                && other.healed.is_none_or(|healed| healed > fault.onset)
-        });
+        let has_rival = run.has_rival(&fault);
         Some(Trace { session, fault, cluster: run.cluster, requests, has_rival, records })
     }
 
@@ -266,6 +260,12 @@ impl<'a> Trace<'a> {
     pub fn is_running(&self, node: Address, at: Instant) -> bool {
         let changes = self.session.lives().filter(|(time, who, _)| *who == node && *time <= at);
         changes.last().is_none_or(|(_, _, state)| state == ProcessState::Up)
+    }
+
+    /// Returns whether a node does not run at any time in a period.
+    pub fn is_down_during(&self, node: Address, start: Instant, end: Instant) -> bool {
+        let mut changes = self.session.lives().filter(|(_, who, _)| *who == node);
+        !self.is_running(node, start) && !changes.any(|(at, ..)| at > start && at <= end)
     }
 
     /// Returns the fault's nodes if no message of theirs arrives between two records.

@@ -156,9 +156,8 @@ fn judge<'a>(
     if let Some(finding) = violation(run.session, tour, fault) {
         return Some((Outcome::Unsafe(finding), finding.property));
     }
-    let mut earlier = violations(run.session, EventId(0));
-    let standing = if let State::Unsafe(finding) = run.state { Some(finding) } else { None };
-    if let Some(finding) = earlier.find(|finding| finding.property == usual.property).or(standing) {
+    let earlier = violations(run.session, EventId(0));
+    if let Some(finding) = earlier.min_by_key(|finding| finding.property != usual.property) {
         return Some((Outcome::AlreadyUnsafe(finding), finding.property));
     }
     if let Some((outcome, kinds)) = detection(run, fault) {

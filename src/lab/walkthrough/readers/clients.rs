@@ -9,10 +9,11 @@ use crate::faults::FaultSpec;
 use crate::lab::assessment::Leadership;
 use crate::lab::following::Topic;
 use crate::lab::session::request_log::Status;
+use crate::lab::tour::Tour;
 use crate::lab::walkthrough::fact::Harm;
 use crate::lab::walkthrough::requests::Request;
 use crate::lab::walkthrough::trace::{Message, Trace};
-use crate::lab::walkthrough::{Fact, KeyEvent};
+use crate::lab::walkthrough::{Assumption, Fact, KeyEvent};
 use crate::protocols::message_facts::Purpose;
 use crate::sim::collections::Sort;
 use crate::sim::{
@@ -51,10 +52,17 @@ fn worst<'a>(trace: &'a Trace<'a>) -> Option<(Hit<'a>, &'a Request<'a>)> {
     let is_disrupted = hit.message.is_between_nodes()
         && trace.cluster.leadership == Leadership::Stable
         && course.has_election();
-    if suffered >= SLOW && trace.has_rival || is_disrupted {
+    let is_one_of_many = suffered > 0 && !hit.message.is_between_nodes() && asks_all(trace);
+    if suffered >= SLOW && trace.has_rival || is_disrupted || is_one_of_many {
         return None;
     }
     Some((hit, request))
+}
+
+/// Returns whether a client waits for several replicas, so that no one message decides its request.
+fn asks_all(trace: &Trace<'_>) -> bool {
+    let assumed = Tour::of(trace.session).map_or(&[][..], |tour| &tour.assumes);
+    trace.cluster.voting.is_some() && assumed.iter().any(|bound| bound.that == Assumption::FewLies)
 }
 
 fn ending(trace: &Trace<'_>, request: &Request<'_>) -> Option<KeyEvent> {
@@ -125,6 +133,9 @@ pub(super) fn pending_write(trace: &Trace<'_>) -> Events {
 
 /// A write takes effect but its response is lost, so the client sends it again.
 pub(super) fn lost_response(trace: &Trace<'_>) -> Events {
+    if asks_all(trace) {
+        return None;
+    }
     let responses = hits::all(trace).filter(|hit| {
         hit.harm == Harm::Dropped && hit.message.detail.answers() == Some(Outcome::Written)
     });
@@ -196,18 +207,22 @@ pub(super) fn health_check(trace: &Trace<'_>, member: Address, after: &Record) -
     Some(trace.showing(pong, Fact::AnswersPing))
 }
 
-/// A queue fills, clients retry, a node suspects the busy leader, and a client gives up.
+/// A full queue drops a request, its client retries, a node suspects the busy leader, and the client
+/// gives up.
 pub(super) fn overload(trace: &Trace<'_>) -> Events {
-    let overflow = trace.since_fault().lost().find(|message| {
+    let overflows = trace.since_fault().lost().filter(|message| {
         matches!(
             message.record.what,
             EventKind::Withheld { why: DropReason::Overflow | DropReason::Shed, .. }
-        ) && !matches!(message.from, Address::Monitor(_))
-    })?;
+        ) && matches!(message.from, Address::Client(_))
+    });
+    let dropped = overflows
+        .take(HITS_MAX)
+        .filter_map(|message| Some((message, trace.requests.get(trace.topic(message.record))?)));
+    let is_given_up = |request: &Request<'_>| request.end.is_some() && request.outcome.is_none();
+    let (overflow, request) = dropped.min_by_key(|(_, request)| !is_given_up(request))?;
     let mut events = vec![trace.showing(overflow, Fact::FillsQueue).by(overflow.to)];
-    let attempts = trace.requests.all().flat_map(|request| &request.retries);
-    let later = attempts.filter(|attempt| attempt.record.id > overflow.record.id);
-    events.extend(later.min_by_key(|attempt| attempt.record.id).map(|first| retry(trace, *first)));
+    events.extend(retry_after(trace, request, overflow.record));
     events.extend(trace.all().after(overflow.record).decisions().find_map(|(record, decision)| {
         let member = abandoned_leader(decision)?;
         if record.who == Some(member) || !trace.is_running(member, record.at) {
@@ -215,8 +230,8 @@ pub(super) fn overload(trace: &Trace<'_>) -> Events {
         }
         trace.event(record, Fact::Suspects { member, is_running: true })
     }));
-    if let Some((record, waited)) = trace.given_up(overflow.record) {
-        events.extend(trace.event(record, waited));
+    if is_given_up(request) {
+        events.extend(ending(trace, request));
     }
     events.order_by_key(|event| event.record());
     Some(events)

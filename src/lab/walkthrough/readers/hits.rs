@@ -101,6 +101,10 @@ pub(super) fn before(trace: &Trace<'_>, reaction: &KeyEvent) -> Option<KeyEvent>
     let silent_since = heard.map_or(armed, |message| message.record.id.min(armed));
     let is_awaited = |hit: &Hit<'_>| {
         let Message { record, to, .. } = hit.message;
+        // A message about an earlier height or view is not what the node is waiting for.
+        if matches!(reaction.topic, Topic::Instance(..)) && hit.topic(trace) != reaction.topic {
+            return false;
+        }
         if to == reaction.who {
             return record.id >= silent_since;
         }

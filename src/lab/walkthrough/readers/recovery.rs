@@ -168,8 +168,10 @@ impl Return<'_> {
     fn keys(&self) -> Arrears {
         let mut newest = BTreeMap::new();
         let mut own = BTreeMap::new();
+        let mut copies: BTreeMap<_, usize> = BTreeMap::new();
         for (record, note) in self.earlier().notes() {
             let P::Holds(held) = note else { continue };
+            *copies.entry((held.key, held.version)).or_default() += 1;
             if self.is_own(record) && self.how != Comeback::EmptyDisk {
                 own.insert(held.key, held.version);
             }
@@ -179,13 +181,15 @@ impl Return<'_> {
         }
         // What the node had stored before the fault may be beyond the start of the records.
         newest.retain(|key, (version, record)| {
-            own.get(key) < Some(version)
+            // An update that most nodes still lack is simply on its way.
+            2 * copies[&(*key, *version)] > self.trace.cluster.desired
+                && own.get(key) < Some(version)
                 && (*record > self.trace.fault.injected || self.how == Comeback::EmptyDisk)
         });
         if newest.is_empty() || self.how == Comeback::Repair {
             return None;
         }
-        let missed = Missed::Keys(newest.len());
+        let missed = Missed::Keys;
         for (record, note) in self.later().notes().filter(|(record, _)| self.is_own(record)) {
             let P::Holds(held) = note else { continue };
             newest.retain(|key, (version, _)| *key != held.key || *version > held.version);

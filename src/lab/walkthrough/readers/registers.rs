@@ -107,6 +107,10 @@ pub(super) fn overlap(trace: &Trace<'_>) -> Events {
     let needed = trace.cluster.voting.as_ref()?.needed;
     writes_and_reads(trace).find_map(|WriteAndRead { value, put, ack, response, replies }| {
         (response.detail.answers()? == Outcome::Read(Some(value))).then_some(())?;
+        // A node that crashes later, or again and again, may well have got this write.
+        if down.iter().any(|node| !trace.is_down_during(*node, put.record.at, ack.record.at)) {
+            return None;
+        }
         let stored = holders(trace.all().up_to(ack.record), value);
         let asked = distinct(replies.iter().map(|it| it.from).chain([response.from]));
         (stored.len() >= needed && asked.iter().any(|it| stored.contains(it))).then_some(())?;

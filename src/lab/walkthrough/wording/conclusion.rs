@@ -98,7 +98,7 @@ const fn caveat(assumption: Assumption) -> &'static str {
         Assumption::IntactData => "corruption that no check catches can make another run unsafe",
         Assumption::DurableDisks => "disks that lose what they stored can make another run unsafe",
         Assumption::Synchrony => "late or lost messages can make another run unsafe",
-        Assumption::Refutation => "a live member that is not heard in time is declared dead",
+        Assumption::Refutation => "in another run, a live member may not be heard in time",
         Assumption::Clocks => "with a wrong clock, an old write can win over a new one",
         Assumption::Coordinator => {
             "if the coordinator fails just after the votes, keys stay locked"

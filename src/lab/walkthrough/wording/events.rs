@@ -447,11 +447,8 @@ fn comeback(session: &Session, who: Address, how: Comeback, missed: Missed) -> S
         }
         Missed::Commits { first, last } if first == last => format!("{lacks} commit {last}"),
         Missed::Commits { first, last } => format!("{lacks} commits {first} to {last}"),
-        Missed::Keys(_) | Missed::Data if how == Comeback::EmptyDisk => {
-            "and has no data".to_owned()
-        }
-        Missed::Keys(count) => format!("{lacks} writes to {}", format_count(count, "key")),
-        Missed::Data => format!("{lacks} the latest writes"),
+        Missed::Keys | Missed::Data if how == Comeback::EmptyDisk => "and has no data".to_owned(),
+        Missed::Keys | Missed::Data => format!("{lacks} some writes"),
         Missed::Outcome(node) if node == who => "still in doubt about a transaction".to_owned(),
         Missed::Outcome(node) => format!("while {node} is in doubt about a transaction"),
         Missed::Trust(peers) => {

@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::lab::Session;
+use crate::lab::assessment::Occasion;
 use crate::sim::{
-    Address, CallId, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Input, Instant, Op,
+    Address, CallId, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, Op,
     Outcome, ProcessState, ProtocolEvent, Record, Role, Slot, Span,
 };
 
@@ -93,13 +94,7 @@ impl Witness {
             fault.is_blamed &= fault.has_acted;
             fault.has_alert &= fault.has_acted;
         }
-        for timed in session.past_inputs() {
-            match timed.input {
-                Input::Inject(id, _) => self.latest = Some(id),
-                Input::Heal(id) if self.faults[&id].has_acted => self.latest = Some(id),
-                _ => {}
-            }
-        }
+        self.latest = Occasion::latest(session).map(|occasion| occasion.fault.id);
         (self.next, self.now) = (session.next_record().0, session.clock());
     }
 

@@ -60,6 +60,13 @@ impl Headline {
         walkthrough::headline(summary, &usual).unwrap_or(usual)
     }
 
+    /// Words the state of a run that has no walkthrough of its own. Once a verdict is due, the state
+    /// gives way to it, as it does in the lab.
+    pub(in crate::tui) fn judged(summary: &RunSummary<'_>) -> Headline {
+        let usual = Headline::read(summary);
+        walkthrough::due_verdict(&summary.assessment, &usual).unwrap_or(usual)
+    }
+
     /// Returns the headline of the overview, which stays until it can have been read.
     pub(in crate::tui) fn shown(summary: &RunSummary<'_>) -> Headline {
         let held = summary.focus.filter(|_| summary.is_playing).and_then(|it| it.headline.clone());
@@ -157,6 +164,8 @@ fn explanation(summary: &RunSummary<'_>) -> [String; 2] {
             let finding = run.state_finding().map(|finding| summary.subject.in_place_of(finding));
             finding.map(|finding| ongoing(summary, finding)).unwrap_or_default()
         }
+        // A node may restart while the sentence is being read.
+        State::Down if summary.is_playing => only("Every node has gone down.".to_owned()),
         State::Down => only("No node is running.".to_owned()),
         State::NoQuorum => only(or_nothing(text::voters(run).into_iter().next())),
         State::Overloaded => only(sentences::overload(run)),

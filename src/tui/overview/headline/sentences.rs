@@ -63,7 +63,7 @@ pub(super) fn symptom(summary: &RunSummary<'_>, symptom: Symptom) -> String {
 
     match symptom {
         Symptom::NothingServed(_) if summary.is_playing => {
-            format!("No request has succeeded for over {}.", format_exact(slo))
+            format!("Requests have gone unanswered for over {}.", format_exact(slo))
         }
         Symptom::NoWriteServed(_) if summary.is_playing => "Writes keep failing.".to_owned(),
         Symptom::Backlog if summary.is_playing => {

@@ -61,6 +61,17 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
     Some(headline)
 }
 
+/// Returns the verdict as a headline, if it is due and has another word than the `usual` one.
+pub(super) fn due_verdict(run: &Assessment<'_>, usual: &Headline) -> Option<Headline> {
+    if run.now < Walkthrough::without_events(run.session, run.occasion.clone()?).verdict_at {
+        return None;
+    }
+    let verdict = Verdict::of(run, None)?;
+    let (word, ink) = verdict_word(run, verdict).filter(|(word, _)| *word != usual.word)?;
+    let says = [sentence(&wording::verdict(verdict)), String::new()];
+    Some(Headline { word: word.to_owned(), ink, says })
+}
+
 /// Returns whether the fault breaks an assumption of the protocol. It is then not tolerated, whatever
 /// the run does.
 pub(super) fn is_lucky(run: &Assessment<'_>) -> bool {
@@ -139,6 +150,9 @@ fn interim_word(run: &Assessment<'_>) -> Option<&'static str> {
         return None;
     }
     let fault = run.fault()?;
+    if fault.healed.is_some() && run.other_fault().is_some() {
+        return None;
+    }
     Some(if fault.healed.is_some() {
         "RECOVERING"
     } else if is_failed_over(run) {

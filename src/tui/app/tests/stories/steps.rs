@@ -341,7 +341,7 @@ impl Step<'_> {
                     }
                 })
             }
-            Missed::Keys(_) | Missed::Data => {
+            Missed::Keys | Missed::Data => {
                 let last = self
                     .past()
                     .find(|record| matches!(record.what, E::Noted(P::Holds(_) | P::Stored { .. })));
