@@ -18,12 +18,22 @@ use crate::oracles::finding::format_with_slo;
 use crate::oracles::{Finding, Severity, Subject};
 use crate::sim::client::CALL;
 use crate::sim::collections::Sort;
-use crate::sim::{EventId, EventKind, Span};
+use crate::sim::{Address, EventId, EventKind, Span};
 
 /// Explains the oldest pending request. Returns `None` if there is none, or if its records were
 /// discarded.
 pub fn waiting(session: &Session) -> Option<Chain> {
     explain(session).map(|(chain, _)| chain)
+}
+
+fn last_contacted(session: &Session, client: Address, serial: u32) -> Option<Address> {
+    let mut own = session.newest_records().filter(|record| record.who == Some(client));
+    own.find_map(|record| match record.what {
+        EventKind::Sent { to, detail } if detail.kind == &CALL => {
+            (detail.values[0] == u64::from(serial)).then_some(to)
+        }
+        _ => None,
+    })
 }
 
 /// Like `waiting`, with the short explanation.
@@ -49,13 +59,7 @@ pub(crate) fn explain(session: &Session) -> Option<(Chain, Brief)> {
     let index = Index::read(session, session.next_record(), &session.scenario().network);
     // Search for causes starting at the last node that the client contacted, since whatever blocks
     // that node also blocks the request.
-    let mut own = session.newest_records().filter(|record| record.who == Some(client));
-    let node = own.find_map(|record| match record.what {
-        EventKind::Sent { to, detail } if detail.kind == &CALL => {
-            (detail.values[0] == u64::from(serial)).then_some(to)
-        }
-        _ => None,
-    })?;
+    let node = last_contacted(session, client, serial)?;
     let slice = Slice::cut(session, &index, &asked(Subject::Node(node)));
     let likely = slice.proposals.iter().filter(|it| it.strength == Strength::Strong);
     let (focus, period) = (Focus::of(&session.evidence(&finding)), (call.called_at, now));

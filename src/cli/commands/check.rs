@@ -251,10 +251,9 @@ fn finished(scenario: Scenario, seed: u64) -> Session {
     session
 }
 
-/// Describes the scenario's faults that changed nothing in the run.
+/// Describes the scenario's faults that met nothing to act on.
 fn idle_faults(session: &Session) -> impl Iterator<Item = Problem> {
-    let acted =
-        session.faults().into_iter().filter(|(fault, _)| session.activation_of(fault.id).is_some());
+    let acted = session.faults().into_iter().filter(|(fault, _)| session.has_touched(fault.id));
     let acted: Vec<Origin> = acted.map(|(fault, _)| fault.origin).collect();
     let planned = session.scenario().faults.iter().enumerate();
     // A wrong clock leaves no record of what it changes.

@@ -122,8 +122,8 @@ impl<'a> Assessment<'a> {
         Period { requests, errors, failures }
     }
 
-    /// Returns the fault that is being assessed: that of the occasion. Without one, it is the newest
-    /// unhealed fault, or else the newest.
+    /// Returns the fault that is being assessed: that of the occasion. Without one, it is the
+    /// newest unhealed fault, or else the newest.
     pub(crate) fn fault(&self) -> Option<&AssessedFault> {
         if let Some(occasion) = &self.occasion {
             return self.faults.iter().find(|fault| fault.fault.id == occasion.fault.id);

@@ -54,7 +54,10 @@ impl Forecast {
             let first =
                 excerpt.messages.first().map(|it| it.sent_at).filter(|_| topic.is_passing());
             let timing = Timing::with_stops(self, (topic, &excerpt), from, &stops);
-            let begins = first.unwrap_or(from).max(from);
+            // An instance that only times out has no message, and may not have begun at `from`.
+            let waits = excerpt.timeouts.first().map_or(group[0].at, |timeout| timeout.started);
+            let start = if matches!(topic, Topic::Instance(..)) { waits } else { from };
+            let begins = first.unwrap_or(start).max(from);
             shots.push(Shot::showing(
                 self,
                 (topic, Interest::Involved),

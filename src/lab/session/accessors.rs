@@ -272,6 +272,11 @@ impl Session {
         self.current.frontier.activations.first.get(&fault).copied()
     }
 
+    /// Returns whether a fault has met something to act on, even if that has made no difference.
+    pub(crate) fn has_touched(&self, fault: FaultId) -> bool {
+        self.current_snapshot().activations.has_touched(fault)
+    }
+
     /// Returns the first record which shows that an equivocating node has contradicted itself.
     pub(crate) fn first_conflict(&self, fault: FaultId) -> Option<&Record> {
         self.current_snapshot().conflicts.first.get(&fault)

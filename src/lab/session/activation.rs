@@ -77,6 +77,14 @@ impl Activations {
         self.controls.push_back(Control::fork(run, *fault));
     }
 
+    pub fn has_touched(&self, fault: FaultId) -> bool {
+        self.first.contains_key(&fault)
+            || self
+                .controls
+                .iter()
+                .any(|control| control.fault == fault && control.touched.is_some())
+    }
+
     pub fn note_influences(&mut self, influences: Vec<Influence>, now: Instant) {
         self.influences.extend(influences.into_iter().map(|influence| (influence, now)));
     }

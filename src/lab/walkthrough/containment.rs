@@ -41,7 +41,7 @@ impl Containment {
     /// Returns `None` if no step shows a mechanism, or if the run belies it.
     pub fn of(run: &Assessment<'_>, steps: &[KeyEvent]) -> Option<Containment> {
         // The steps of a repair show how the harm has ended, and not what has limited it. Beside
-        // another fault, a mechanism may have acted in vain.
+        // another fault, a mechanism may have acted without helping.
         let is_repair = run.occasion.as_ref().is_some_and(|occasion| occasion.is_repair);
         if is_repair || run.has_rival(run.fault()?) {
             return None;

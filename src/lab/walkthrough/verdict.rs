@@ -101,11 +101,14 @@ impl<'a> Verdict<'a> {
             outcome = outcome.after_repair(run, repair.at);
         }
         let broken = tour.assumes.iter().find(|assumed| assumed.is_broken(run));
+        let is_spared = !matches!(
+            outcome,
+            Outcome::Latent(_) | Outcome::Stalled | Outcome::Unsafe(_) | Outcome::AlreadyUnsafe(_)
+        );
         let caveat = match (broken.map(|assumed| assumed.that), outcome) {
-            (Some(Assumption::Coordinator), Outcome::Blocked)
-            | (_, Outcome::Latent(_) | Outcome::Stalled)
-            | (_, Outcome::Unsafe(_) | Outcome::AlreadyUnsafe(_)) => None,
-            (caveat, _) => caveat,
+            (Some(Assumption::Coordinator), Outcome::Blocked) => None,
+            (caveat, _) if is_spared => caveat,
+            _ => None,
         };
         let has_liar =
             run.faults.iter().any(|fault| fault.is_byzantine() && fault.activated.is_some());
@@ -114,7 +117,7 @@ impl<'a> Verdict<'a> {
 }
 
 impl Outcome<'_> {
-    /// Returns whether all is well now.
+    /// Returns whether no harm is going on.
     pub const fn is_calm(self) -> bool {
         use Outcome as O;
         matches!(

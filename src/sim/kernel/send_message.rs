@@ -90,6 +90,9 @@ impl Kernel {
         };
         let honest = draft(self);
         let altered_by = self.forge_message(me, to, handle);
+        if altered_by.is_none() {
+            self.note_prevented_forgery(me, to, handle, cause);
+        }
         self.replay_message(me, to, handle, identity, cause, sink);
         let corrupted_by = self.corrupt_message(me, handle, identity);
         let primitive = altered_by.or(corrupted_by.map(|(primitive, _)| primitive));

@@ -138,6 +138,9 @@ pub(crate) fn draw(
             let lanes = &[Lane { name, moment: run }, there.lane()];
             let mut summaries = lanes.each_ref().map(|lane| RunSummary::read(&lane.moment));
             lab.narrow_to_subject(&mut summaries);
+            for summary in &mut summaries {
+                summary.is_judged = lab.gives_verdict();
+            }
             let runs = &Runs { lanes, summaries: &summaries, caption };
             let has_room = area.width >= overview::LEAST.0 && area.height >= overview::LEAST.1;
             return match contrast {

@@ -131,6 +131,11 @@ impl Lab {
         Some(Latest { occasion, branch: self.session.branch().to_owned(), is_overtaken })
     }
 
+    /// Returns whether the latest fault or repair ends in a verdict.
+    pub(super) fn gives_verdict(&self) -> bool {
+        self.latest().is_some()
+    }
+
     /// Drops the walkthrough of an earlier occasion, and begins the search for that of a new one.
     pub(super) fn check_narration(&mut self) {
         let latest = self.latest();

@@ -324,7 +324,7 @@ fn draw_column(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let verdict = Headline::judged(summary);
+    let verdict = Headline::read(summary);
     let mut rows = RowAllocator { remaining: area };
     let title = rows.top(1);
     let calls = rows.bottom(1);
@@ -371,7 +371,7 @@ fn draw_compact(
     area: Rect,
     buf: &mut Buffer,
 ) {
-    let verdict = Headline::judged(summary);
+    let verdict = Headline::read(summary);
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let x = canvas.put(area.x, area.y, name, StyleRole::Title);
     let (style, text) = request_totals(summary);

@@ -238,7 +238,7 @@ pub(super) fn proven_lie(trace: &Trace<'_>) -> Events {
         let lie = instance.lies().into_iter().next()?;
         let decided = instance.decisions(lie.last.record).find_map(|it| instance.quorum(it))?;
         let mut events = vec![instance.tell(&lie)?, decided, instance.proof(lie.last.record)?];
-        events.order_by_key(|it| it.record());
+        events.order_by_key(KeyEvent::record);
         Some(events)
     })
 }

@@ -76,7 +76,7 @@ fn unsafe_story(trace: &Trace<'_>, violation: &Finding) -> Events {
     events.push(trace.event(end, Fact::Violates(Box::new(violation.clone())))?);
     if trace.fault.is_gray() && events.len() == 2 {
         events.extend(clients::health_check(trace, *trace.fault.targets.first()?, end));
-        events.order_by_key(|event| event.record());
+        events.order_by_key(KeyEvent::record);
     }
     Some(events)
 }

@@ -104,7 +104,7 @@ fn course(trace: &Trace<'_>, first: KeyEvent, request: &Request<'_>) -> Events {
         events.extend(trace.event(record, Fact::Decision(decision)));
     }
     events.extend(retry_after(trace, request, start));
-    events.order_by_key(|event| event.record());
+    events.order_by_key(KeyEvent::record);
     Some(events)
 }
 
@@ -174,7 +174,7 @@ pub(super) fn gray_failure(trace: &Trace<'_>) -> Events {
     let mut events = vec![first, ending(trace, request)?];
     events.extend(heartbeat(trace, node, record).or_else(|| retry_after(trace, request, record)));
     events.extend(health_check(trace, node, record));
-    events.order_by_key(|event| event.record());
+    events.order_by_key(KeyEvent::record);
     Some(events)
 }
 
@@ -207,8 +207,8 @@ pub(super) fn health_check(trace: &Trace<'_>, member: Address, after: &Record) -
     Some(trace.showing(pong, Fact::AnswersPing))
 }
 
-/// A full queue drops a request, its client retries, a node suspects the busy leader, and the client
-/// gives up.
+/// A full queue drops a request, its client retries, a node suspects the busy leader, and the
+/// client gives up.
 pub(super) fn overload(trace: &Trace<'_>) -> Events {
     let overflows = trace.since_fault().lost().filter(|message| {
         matches!(
@@ -233,6 +233,6 @@ pub(super) fn overload(trace: &Trace<'_>) -> Events {
     if is_given_up(request) {
         events.extend(ending(trace, request));
     }
-    events.order_by_key(|event| event.record());
+    events.order_by_key(KeyEvent::record);
     Some(events)
 }

@@ -75,7 +75,7 @@ impl Return<'_> {
             .extend(self.decision(&end, |kind| matches!(kind, D::StepsDown(_) | D::LeaseExpires)));
         events.extend(self.decision(&end, |kind| matches!(kind, D::Discards { .. })));
         events.push(end);
-        events.order_by_key(|event| event.record());
+        events.order_by_key(KeyEvent::record);
         let comes_back = KeyEvent {
             evidence: Evidence::of(self.start),
             at: self.start.at,

@@ -133,7 +133,7 @@ pub(super) fn split_outcome(trace: &Trace<'_>) -> Events {
             trace.event(own(D::StartsTermination(lost.from))?.0, Fact::AsksPeers)?,
             trace.event(aborted, Fact::Terminates { commits: false })?,
         ];
-        events.order_by_key(|it| it.record());
+        events.order_by_key(KeyEvent::record);
         Some(events)
     })
 }

@@ -116,7 +116,7 @@ fn awaited(run: &Assessment<'_>, fault: &AssessedFault) -> Option<String> {
     }
     let who = fault_descriptions::names(&fault.targets, 1);
     let is_signed = run.session.scene().switches.contains(&("signatures", true));
-    if is_signed && fault.effect == E::FalseMessages {
+    if is_signed && fault.effect == E::FalseMessages && run.session.has_touched(fault.fault.id) {
         return Some(format!("{who} cannot alter an order that others have signed"));
     }
     let event = match (fault.fault.spec.inner(), fault.effect) {

@@ -253,6 +253,31 @@ impl Kernel {
         altered_by
     }
 
+    /// Tells a watcher of a fault that would have altered a message if it could sign for other nodes.
+    /// That leaves no record, and the fault stays latent, but the run has tested the signatures.
+    pub(crate) fn note_prevented_forgery(
+        &mut self,
+        me: Address,
+        to: Address,
+        handle: MessageHandle,
+        cause: EventId,
+    ) {
+        let Some(names) = &self.names else { return };
+        let mut faults = self.nodes[me.index()].faults.byzantine_faults.iter();
+        let Some(active) = faults.find(|active| {
+            active.alters_messages_to(to) && !names.influencers.contains(&active.applied)
+        }) else {
+            return;
+        };
+        let all = (1..=self.node_count as u16).map(Address::Node).collect();
+        let signer = ByzantineSigner::new(active.signer.me(), active.signer.lie_kind(), all);
+        let copy = self.program.copy(handle);
+        if self.program.forge(me.index(), copy, to, &signer) {
+            self.note_influence(cause, Some(active.applied));
+        }
+        self.program.discard(copy);
+    }
+
     /// Applies a node's Byzantine faults to a response. Returns the result and the fault event that
     /// altered it, if any.
     pub(crate) fn forge_response(

@@ -60,7 +60,7 @@ fn expected(scenario: &str) -> (Expected, Expected, &'static str) {
             forks, "no two honest nodes disagree"),
         "tendermint" => (tolerates(Note(|it| matches!(it, P::Accuses { .. })), "proof against n1"),
             forks, "no two honest nodes disagree"),
-        "hotstuff" => (tolerates(decides, "certified"), stops, "no two nodes disagree"),
+        "hotstuff" => (tolerates(decides, "certified"), stops, "no two honest nodes disagree"),
         "generals" => (tolerates(decides, "2 for attack and 1 for retreat"),
             (Violation("IC1"), "retreats", "Unsafe: two loyal generals"), "no two loyal generals disagree"),
         "two-phase-commit" => (

@@ -151,7 +151,9 @@ impl Witness {
 
     fn acting_on(&mut self, node: Address) -> impl Iterator<Item = &mut Fault> {
         let faults = self.faults.values_mut();
-        faults.filter(move |it| it.is_cited && it.healed.is_none() && it.targets.contains(&node))
+        faults.filter(move |fault| {
+            fault.is_cited && fault.healed.is_none() && fault.targets.contains(&node)
+        })
     }
 
     fn on_report(&mut self, record: &Record, report: &ClientReport) {
@@ -270,7 +272,8 @@ impl Witness {
     /// Returns the start of the period that is assessed: the injection of the latest fault, or else
     /// five seconds ago.
     pub fn since(&self) -> Instant {
-        self.latest_fault().map_or(Instant(self.now.0.saturating_sub(5_000_000)), |it| it.injected)
+        self.latest_fault()
+            .map_or(Instant(self.now.0.saturating_sub(5_000_000)), |fault| fault.injected)
     }
 
     pub fn latest_fault(&self) -> Option<&Fault> {

@@ -57,14 +57,10 @@ impl Headline {
             "UNHARMED".clone_into(&mut usual.word);
             usual.ink = StyleRole::Active;
         }
+        if summary.is_judged {
+            return walkthrough::due_verdict(run, &usual).unwrap_or(usual);
+        }
         walkthrough::headline(summary, &usual).unwrap_or(usual)
-    }
-
-    /// Words the state of a run that has no walkthrough of its own. Once a verdict is due, the state
-    /// gives way to it, as it does in the lab.
-    pub(in crate::tui) fn judged(summary: &RunSummary<'_>) -> Headline {
-        let usual = Headline::read(summary);
-        walkthrough::due_verdict(&summary.assessment, &usual).unwrap_or(usual)
     }
 
     /// Returns the headline of the overview, which stays until it can have been read.

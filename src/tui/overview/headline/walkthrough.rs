@@ -72,8 +72,8 @@ pub(super) fn due_verdict(run: &Assessment<'_>, usual: &Headline) -> Option<Head
     Some(Headline { word: word.to_owned(), ink, says })
 }
 
-/// Returns whether the fault breaks an assumption of the protocol. It is then not tolerated, whatever
-/// the run does.
+/// Returns whether the fault breaks an assumption of the protocol. It is then not tolerated,
+/// whatever the run does.
 pub(super) fn is_lucky(run: &Assessment<'_>) -> bool {
     run.occasion.is_some() && Verdict::of(run, None).is_some_and(|verdict| verdict.caveat.is_some())
 }

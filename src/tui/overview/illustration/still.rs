@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use crate::lab::following::Topic;
 use crate::lab::trace_queries::topics;
-use crate::lab::walkthrough::Moment;
+use crate::lab::walkthrough::{KeyEvent, Moment};
 use crate::lab::{Seek, Session};
 use crate::sim::EventId;
 use crate::tui::overview::draw_topology;
@@ -30,7 +30,7 @@ impl Still {
         Still {
             session: then,
             topic: moment.topic,
-            told: moment.event.as_ref().map(|event| event.record()),
+            told: moment.event.as_ref().map(KeyEvent::record),
         }
     }
 

@@ -73,6 +73,8 @@ pub struct RunSummary<'a> {
     pub(crate) since: Instant,
     /// Whether the monitor is drawn even if it agrees with the clients.
     pub(crate) shows_monitor: bool,
+    /// Whether this is one of two compared runs, and the lab has a verdict on the first.
+    pub(crate) is_judged: bool,
     pub(crate) tour_step: Option<TourStep>,
     /// The failure classes that the user has tried before restarting.
     pub(crate) tried_classes: &'a [&'static str],
@@ -146,6 +148,7 @@ impl<'a> RunSummary<'a> {
             subject: Subject::default(),
             since: Instant::ZERO,
             shows_monitor: false,
+            is_judged: false,
             tour_step: None,
             tried_classes: &[],
             request: None,

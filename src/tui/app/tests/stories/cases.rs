@@ -172,7 +172,7 @@ fn a_first_candidate_that_loses_is_given_a_reason() {
 fn a_lucky_run_does_not_say_that_the_fault_is_tolerated() {
     let mut tally = Tally::default();
     let cases = [
-        ("swim-steady", "66", "lies"),
+        ("gossip-steady", "6w", "lies"),
         ("phi-accrual-steady", "66", "lies"),
         ("two-phase-commit-steady", "1", "keys stay locked"),
     ];

@@ -5,7 +5,7 @@ use super::SMALL;
 use crate::lab::assessment::Assessment;
 use crate::lab::walkthrough::{Fact, Link};
 use crate::share::share;
-use crate::sim::DecisionKind;
+use crate::sim::{DecisionKind, ProcessState};
 
 impl Run<'_> {
     fn links(&mut self) -> Vec<Link> {
@@ -26,7 +26,7 @@ fn a_latent_fault_gets_no_credit_for_what_an_earlier_one_does() {
         let story = run.story_of("5w");
         assert_eq!((story.word.as_str(), story.steps.len()), ("LATENT", 0), "{story:#?}");
         let page = run.ask_why();
-        assert!(page.contains("F2") && !page.contains("F1") && !page.contains("masked"), "{page}");
+        assert!(page.contains("same without F2") && !page.contains("masked"), "{page}");
         assert!(!run.links().contains(&Link::Containment), "{page}");
     }
 }
@@ -37,7 +37,8 @@ fn a_fault_that_adds_nothing_to_an_outage_is_not_told_as_its_cause() {
     let mut tally = Tally::default();
     let mut run = Run::open("multi-paxos-steady", 3, &mut tally);
     run.story_of("7v");
-    run.aim_at(1);
+    let running = run.lab().scene.nodes.iter().position(|node| node.life == ProcessState::Up);
+    run.aim_at(running.expect("a node between two crashes") as u16 + 1);
     let story = run.story_of("1");
     assert!(!story.facts.iter().any(|fact| matches!(fact, Fact::GivesUp { .. })), "{story:#?}");
     let page = run.ask_why();
@@ -96,7 +97,7 @@ fn a_verdict_and_its_steps_claim_no_more_than_the_run_shows() {
         ("three-phase-commit-steady", 2, "1", "Stopped, but safe", "unlocked"),
         ("primary-backup-steady", 2, "2r", "crash loop", "Blocked on disk"),
         ("hotstuff-steady", 2, "8s", "No side", "can vote"),
-        ("hotstuff-steady", 2, "1", "By the quorum", "failover"),
+        ("hotstuff-steady", 2, "1", "without n2", "failover"),
         ("phi-accrual-steady", 2, "2k", "F1", "catch up"),
         ("quorum-store-steady", 2, "8c", "replicas differ", "liveness failure"),
     ] {

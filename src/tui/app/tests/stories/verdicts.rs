@@ -9,10 +9,28 @@ use crate::tui::overview::headline::Headline;
 
 const BYZANTINE_TOLERANT: [&str; 4] = ["pbft", "tendermint", "hotstuff", "generals"];
 
+/// Returns whether the word fits the verdict, and neither calls a lie tolerated by chance.
+fn has_right_word(session: &Session, headline: &Headline) -> bool {
+    let [verdict, _] = &headline.says;
+    let words: &[&str] = match headline.word.as_str() {
+        "TOLERATED" => &["Tolerated"],
+        "UNHARMED" => &["Unharmed"],
+        "RECOVERED" => &["Recovered"],
+        "DEGRADED" => &["Degraded", "Stalled", "Undetected", "Detected by", "A running node"],
+        _ => &[""],
+    };
+    let has_liar = session.faults().iter().any(|(fault, status)| {
+        *status == FaultStatus::Active && faults::class(&fault.spec).title() == "Byzantine"
+    });
+    let is_lucky =
+        has_liar && !BYZANTINE_TOLERANT.contains(&session.scenario().protocol.entry().name);
+    words.iter().any(|word| verdict.starts_with(word))
+        && !(is_lucky && verdict.starts_with("Tolerated"))
+}
+
 /// Returns `false` for a sentence that is no verdict at all.
 pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
     let [verdict, _] = &headline.says;
-    let faults = session.faults();
     let newest = seen.latest_fault().expect("a fault");
     if verdict.starts_with("No effect so far") || !newest.has_acted {
         return verdict.starts_with("No effect so far") && !newest.has_acted;
@@ -26,24 +44,7 @@ pub fn is_true(session: &Session, seen: &Witness, headline: &Headline) -> bool {
     if is_unsafe(newest.injected) && !verdict.starts_with("Unsafe") {
         return false;
     }
-    let has_liar = faults.iter().any(|(fault, status)| {
-        *status == FaultStatus::Active && faults::class(&fault.spec).title() == "Byzantine"
-    });
-    let words: &[&str] = match headline.word.as_str() {
-        "TOLERATED" => &["Tolerated"],
-        "UNHARMED" => &["Unharmed"],
-        "RECOVERED" => &["Recovered"],
-        "DEGRADED" => &["Degraded", "Stalled", "Undetected", "Detected by", "A running node"],
-        _ => &[""],
-    };
-    if !words.iter().any(|word| verdict.starts_with(word)) {
-        return false;
-    }
-    let claims_tolerance = verdict.starts_with("Tolerated") || headline.word == "TOLERATED";
-    if claims_tolerance
-        && has_liar
-        && !BYZANTINE_TOLERANT.contains(&session.scenario().protocol.entry().name)
-    {
+    if !has_right_word(session, headline) {
         return false;
     }
     let failed = seen.count(seen.since(), Fate::Failed);
