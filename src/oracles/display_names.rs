@@ -180,7 +180,6 @@ pub(crate) const CONFLICTING_MESSAGES: &str = "conflicting messages";
 pub(crate) const CORRUPTION: &str = "corrupt message or state";
 pub(crate) const DELAYED_MESSAGE: &str = "delayed message";
 pub(crate) const SLOW_PROCESSING: &str = "slow processing";
-pub(crate) const STALE_REPLICA: &str = "stale replica";
 
 #[cfg(test)]
 mod tests {

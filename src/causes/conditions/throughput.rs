@@ -13,6 +13,7 @@ use crate::lab::Scenario;
 use crate::lab::scenario::ServiceGraph;
 
 use crate::sim::client::CALL;
+use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::{
     Address, CallEvent, DropReason, EventId, EventKind, FaultPrimitive, InstanceEvent, Instant,
     MessageClass, MessageSummary, ProcessState, ProtocolEvent, Record, Span,
@@ -96,6 +97,8 @@ pub(crate) struct Throughput {
     layout: Option<ServiceGraph>,
     nodes: Vec<Node>,
     second: u64,
+    /// Whether capacity has been limited during this second, which then says nothing about it.
+    is_partial: bool,
     /// The latest request to be delivered. A response that cites it is a rejection, and no work.
     latest_request: EventId,
 }
@@ -106,6 +109,7 @@ impl Throughput {
             layout: scenario.service_graph(),
             nodes: vec![Node::default(); scenario.nodes.into()],
             second: 0,
+            is_partial: false,
             latest_request: EventId(0),
         }
     }
@@ -139,6 +143,9 @@ impl Throughput {
         while self.second < record.at.0 / SECOND.0 {
             self.close_second(record, cluster, log);
         }
+        self.is_partial |=
+            matches!(record.what, EventKind::Switched { switch: CAPACITY_LIMIT, .. })
+                && record.at.0 % SECOND.0 > SECOND.0 / 10;
         let Some(who) = record.who else { return };
         match &record.what {
             EventKind::Sent { to, detail } => self.count(*to, detail, |it| it.now.arrived += 1),
@@ -212,6 +219,7 @@ impl Throughput {
     fn close_second(&mut self, record: &Record, cluster: &Cluster, log: &mut ConditionLog) {
         let began = Instant(self.second * SECOND.0);
         self.second += 1;
+        let is_partial = std::mem::take(&mut self.is_partial);
         for (who, node) in cluster.nodes.iter().copied().zip(&mut self.nodes) {
             let (requests, messages) = (node.requests.close(), node.messages.close());
             let queued = node.queued.close().filter(|_| node.waiting > 0);
@@ -219,7 +227,7 @@ impl Throughput {
             let is_slow = cluster.all_impairments.contains(&(Impairment::Slow, who));
             let service = self.layout.as_ref().and_then(|it| it.of(who));
             let found = match service {
-                _ if impairment.is_some_and(Impairment::is_stopped) => None,
+                _ if is_partial || impairment.is_some_and(Impairment::is_stopped) => None,
                 _ if queued.is_some() => queued.map(|it| (it, Bottleneck::Consumers)),
                 Some(service) => {
                     requests.filter(|_| node.backlog > service.spec.workers).map(|it| {

@@ -6,7 +6,7 @@ use crate::faults::classes::gray::GRAY;
 use crate::faults::{Effect, FaultSpec};
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::sim::collections::Sort;
-use crate::sim::{Address, EventId, Instant};
+use crate::sim::{Address, EventId, Instant, ProcessState};
 
 /// An injected fault and its history so far.
 #[derive(Clone, Debug)]
@@ -38,8 +38,17 @@ impl AssessedFault {
     pub(super) fn all(session: &Session) -> Vec<AssessedFault> {
         let assess = |(fault, stage): (Fault, FaultStatus)| {
             let history = session.fault_history(fault.id);
+            // A leak slows nothing down in a node that gets no request, but it still ends in a crash.
+            let has_only_crashed = matches!(fault.spec.inner(), FaultSpec::Leak { .. })
+                && history.activated.is_some_and(|(_, began)| {
+                    session.lives().any(|(at, _, state)| at == began && state == ProcessState::Down)
+                });
             AssessedFault {
-                effect: FaultEffect::from_fault(&fault.spec),
+                effect: if has_only_crashed {
+                    FaultEffect::NodesDown
+                } else {
+                    FaultEffect::from_fault(&fault.spec)
+                },
                 has_hit_leader: history
                     .targets
                     .iter()

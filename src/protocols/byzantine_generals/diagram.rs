@@ -176,7 +176,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
         title: format!("Order {slot}: who was told what"),
         body: moment.table(columns.collect(), cells),
         caption: caption(moment, slot, &word)
-            .unwrap_or_else(|| "No loyal lieutenant has decided yet.".to_owned()),
+            .unwrap_or_else(|| "No loyal lieutenant holds a decision.".to_owned()),
         cards: moment.cards(|node| facts(moment, generals, states.state(node), slot)),
         rule: rule.to_owned(),
     })

@@ -135,7 +135,7 @@ fn direct(run: &Assessment<'_>, effect: FaultEffect, nodes: &[Address]) -> (&'st
         FaultEffect::DroppedRequests if run.flow.is_some() => ("failed requests", "at"),
         FaultEffect::DroppedRequests => ("dropped attempts", "at"),
         FaultEffect::DelayedRequests => (errors::SLOW_PROCESSING, "at"),
-        FaultEffect::StaleData => (errors::STALE_REPLICA, "on"),
+        FaultEffect::StaleData => ("stale responses", "from"),
         FaultEffect::CorruptData => (errors::CORRUPTION, "on"),
         FaultEffect::ConflictingMessages => (errors::CONFLICTING_MESSAGES, "from"),
         FaultEffect::FalseMessages => ("false messages", "from"),

@@ -176,8 +176,14 @@ pub(super) fn towards(trace: &Trace<'_>, violation: &Finding) -> Events {
         topics.extend(trace.session.record(*id).map(|record| trace.topic(record)));
     }
     topics.retain(|topic| *topic != Topic::Background);
-    let mut earlier = all(trace).take_while(|hit| hit.message.record.id < end.id);
-    let hit = earlier.find(|hit| topics.contains(&hit.topic(trace)))?;
+    let earlier = all(trace).take_while(|hit| hit.message.record.id < end.id);
+    let mut own = earlier.filter(|hit| topics.contains(&hit.topic(trace)));
+    // A partition hits both directions, but it is the isolated side that misses the most.
+    let hit = if trace.fault.is_partition() {
+        own.take(CANDIDATES_MAX).min_by_key(|hit| !trace.is_target(hit.message.to))?
+    } else {
+        own.next()?
+    };
     let mut events = vec![hit.event(trace)];
     let mut decisions = trace.all().after(hit.message.record).up_to(end).decisions();
     let timeout = decisions.find(|(record, decision)| {

@@ -251,7 +251,8 @@ impl Return<'_> {
     /// The peers of a failure detector stop suspecting the node.
     fn reputation(&self) -> Arrears {
         let doubters = detectors::doubters(self.trace, self.node, self.start);
-        if !self.trace.cluster.only_detects || doubters.is_empty() {
+        // Beside another fault, the suspicion may be the work of that.
+        if !self.trace.cluster.only_detects || doubters.is_empty() || self.trace.has_rival {
             return None;
         }
         let trusted = detectors::trusted_again(self.trace, self.node, self.start)?;

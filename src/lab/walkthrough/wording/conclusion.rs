@@ -23,7 +23,9 @@ pub(crate) fn remark(
     let line = match (verdict.outcome, verdict.caveat, run.other_fault()) {
         (Outcome::Latent(_), ..) if fault.healed.is_none() => return awaited(run, fault),
         (Outcome::Latent(_), ..) => return Some(format!("{id} ended before it had any effect")),
-        (Outcome::AlreadyUnsafe(_), ..) if is_repair => "healing a fault does not undo a violation",
+        (Outcome::AlreadyUnsafe(_), _, None) if is_repair => {
+            "healing a fault does not undo a violation"
+        }
         _ if is_cleared => return Some(cleared(id)),
         (Outcome::Unsafe(finding), ..) if !walkthrough.is_unsafe => {
             return Some(findings::headline(&run.session.evidence(finding)));

@@ -83,7 +83,7 @@ fn statement(session: &Session, event: &KeyEvent) -> String {
         }
         F::Suspects { member, .. } => format!("{who} times out, and suspects {member}"),
         F::TrustsAgain { member } => {
-            format!("the peers learn that {member} is alive, and stop suspecting it")
+            format!("the peers learn that {member} is alive, which ends this suspicion")
         }
         F::KeepsLeader { leader } => {
             format!("{leader}'s heartbeats arrive, so it stays leader")

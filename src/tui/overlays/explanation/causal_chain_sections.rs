@@ -8,6 +8,7 @@ use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::assessment::{AssessedFault, Assessment, Error, Failure, FailureKind, Requests};
 use crate::lab::text::fault_descriptions;
+use crate::lab::walkthrough::Verdict;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::finding::format_count;
 use crate::oracles::finding::{format_exact, format_over_bound};
@@ -171,7 +172,12 @@ fn failure(lab: &Lab, run: &Assessment<'_>, chain: Option<&Chain>) -> Content {
 pub(super) fn no_failure_line(lab: &Lab, is_contained: bool) -> Option<String> {
     let run = Assessment::with_scene(lab.session(), &lab.scene);
     let chain = if lab.why.questions.open_recap().is_some() { None } else { lab.chains.first() };
-    run.failure().is_none().then(|| no_failure(&run, chain, is_contained).0)
+    // Without clients, a violation is all the failure that there can be.
+    if run.failure().is_some() || !run.cluster.has_clients && run.violation().is_some() {
+        return None;
+    }
+    let is_calm = Verdict::of(&run, None).is_some_and(|verdict| verdict.outcome.is_calm());
+    Some(no_failure(&run, chain, is_contained && is_calm).0)
 }
 
 /// Says that attempts timed out although no request has failed.
@@ -184,7 +190,16 @@ fn attempts(run: &Assessment<'_>) -> Option<String> {
 
 fn no_failure(run: &Assessment<'_>, chain: Option<&Chain>, is_contained: bool) -> Content {
     let requests = &run.current.requests;
-    let earlier = run.failure_lanes().first().map(|it| text::class_title(it.what.class()));
+    let lanes = run.failure_lanes();
+    // A stall that no event announced is only in the lanes once it has ended.
+    let stall = lanes.iter().find(|lane| {
+        matches!(lane.what.kind, FailureKind::Stall(_))
+            && run.fault().is_some_and(|fault| lane.bars.iter().any(|bar| bar.end > fault.began()))
+    });
+    if let Some(lane) = stall {
+        return (format!("{}, {}", text::class_title(lane.what.class()), text::OVER), Vec::new());
+    }
+    let earlier = lanes.first().map(|lane| text::class_title(lane.what.class()));
     let none = match (earlier, run.fault()) {
         (None, _) => "none so far".to_owned(),
         (Some(_), Some(it)) => format!("none since {}", it.fault.id),

@@ -146,10 +146,12 @@ fn opening(summary: &RunSummary<'_>, walkthrough: &Walkthrough) -> String {
 
 /// Replaces a word that would be taken for the verdict, or come and go with single requests.
 fn interim_word(run: &Assessment<'_>) -> Option<&'static str> {
-    if !is_vague(run.state) {
+    let fault = run.fault()?;
+    // CONVERGED is about the newest update, and not about what a node that returns has missed.
+    let is_catching_up = run.state == State::Converged && fault.healed.is_some();
+    if !is_vague(run.state) && !is_catching_up {
         return None;
     }
-    let fault = run.fault()?;
     if fault.healed.is_some() && run.other_fault().is_some() {
         return None;
     }

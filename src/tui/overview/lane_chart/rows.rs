@@ -95,7 +95,9 @@ fn counted<T>(
     finding: impl Fn(&T) -> Option<&Finding>,
 ) -> Vec<Lane<T>> {
     for lane in &mut lanes {
-        let is_violation = finding(&lane.what).is_some_and(Finding::is_safety);
+        // An earlier violation lasts by itself, whereas a bar of wrong reads has new ones.
+        let is_violation =
+            finding(&lane.what).is_some_and(|own| own.is_safety() && !properties::is_bad_read(own));
         lane.bars
             .retain(|bar| bar.start >= summary.since || bar.end > summary.since && !is_violation);
         for bar in &mut lane.bars {

@@ -99,7 +99,7 @@ fn a_verdict_and_its_steps_claim_no_more_than_the_run_shows() {
         ("hotstuff-steady", 2, "8s", "No side", "can vote"),
         ("hotstuff-steady", 2, "1", "without n2", "failover"),
         ("phi-accrual-steady", 2, "2k", "F1", "catch up"),
-        ("quorum-store-steady", 2, "8c", "replicas differ", "liveness failure"),
+        ("quorum-store-steady", 2, "8c", "replicas differ", "masked"),
     ] {
         let mut run = Run::open(name, 1, &mut tally);
         run.aim_at(node);
@@ -109,6 +109,18 @@ fn a_verdict_and_its_steps_claim_no_more_than_the_run_shows() {
         assert!(text.contains(&said.to_lowercase()), "{said}\n{text}");
         assert!(!text.contains(&unsaid.to_lowercase()), "{unsaid}\n{text}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_leak_that_slows_nothing_down_is_only_a_crash() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("swim-steady", 1, &mut tally);
+    run.aim_at(2);
+    run.press("5m");
+    run.advance(15_000);
+    let text = run.screen(SMALL);
+    assert!(text.contains("Node down") && !text.contains("Slow processing"), "{text}");
 }
 
 #[test]
