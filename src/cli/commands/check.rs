@@ -251,9 +251,13 @@ fn finished(scenario: Scenario, seed: u64) -> Session {
     session
 }
 
-/// Describes the scenario's faults that met nothing to act on.
+/// Describes the scenario's faults that changed nothing in the run.
 fn idle_faults(session: &Session) -> impl Iterator<Item = Problem> {
-    let acted = session.faults().into_iter().filter(|(fault, _)| session.has_touched(fault.id));
+    // A forgery that signatures prevent, or a flipped bit that is overwritten, tests something too.
+    let acted = session.faults().into_iter().filter(|(fault, _)| match fault.spec {
+        FaultSpec::Lie { .. } | FaultSpec::FlipBit { .. } => session.has_touched(fault.id),
+        _ => session.activation_of(fault.id).is_some(),
+    });
     let acted: Vec<Origin> = acted.map(|(fault, _)| fault.origin).collect();
     let planned = session.scenario().faults.iter().enumerate();
     // A wrong clock leaves no record of what it changes.

@@ -20,6 +20,7 @@ pub(crate) fn remark(
     let is_repair = walkthrough.occasion.is_repair;
     let is_limit = walkthrough.experiment == Some(&tour.beyond);
     let is_harmed = !verdict.outcome.is_calm() || run.failure().is_some();
+    let is_explained = walkthrough.is_unsafe || walkthrough.experiment.is_some();
     let line = match (verdict.outcome, verdict.caveat, run.other_fault()) {
         (Outcome::Latent(_), ..) if fault.healed.is_none() => return awaited(run, fault),
         (Outcome::Latent(_), ..) => return Some(format!("{id} ended before it had any effect")),
@@ -31,7 +32,7 @@ pub(crate) fn remark(
             return Some(findings::headline(&run.session.evidence(finding)));
         }
         (_, Some(assumption), _) if !is_limit => caveat(assumption),
-        (.., Some(other)) if is_repair || is_harmed && !walkthrough.is_unsafe => {
+        (.., Some(other)) if is_repair || is_harmed && !is_explained => {
             return Some(format!("{} is still active", other.fault.id));
         }
         _ if is_repair && verdict.outcome.is_calm() => return None,

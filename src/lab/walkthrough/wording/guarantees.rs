@@ -124,7 +124,9 @@ pub(crate) fn verdict(verdict: Verdict<'_>) -> String {
         Outcome::Delayed | Outcome::Lagging(_) if is_lucky => {
             format!("delayed, but safe in this run: {kept}")
         }
-        Outcome::Unblocked if is_lucky => format!("writes have stopped, but {kept}"),
+        Outcome::Unblocked if is_lucky => {
+            "writes have stopped, but no outcomes conflict in this run".to_owned()
+        }
         Outcome::Tolerated => format!("tolerated: {kept}"),
         Outcome::Delayed => format!("tolerated, with delays: {kept}"),
         Outcome::Lagging(node) => format!("serving, but {node} lags: {kept}"),
@@ -142,6 +144,10 @@ pub(crate) fn verdict(verdict: Verdict<'_>) -> String {
         Outcome::Resumed => format!("recovered: {kept} now"),
         Outcome::Detected => "detected: the crashed node is suspected, as it should be".to_owned(),
         Outcome::Unnoticed => "not detected yet: no peer suspects the crashed node".to_owned(),
+        // SWIM promises only not to declare it dead.
+        Outcome::Mistaken { .. } if verdict.guarantee == membership_accuracy::KIND.property => {
+            format!("a running node is suspected, but {kept}")
+        }
         Outcome::Mistaken { by, of } => {
             format!("a running node is suspected: {by} is wrong about {of}")
         }
