@@ -248,8 +248,8 @@ impl HarmLog {
     }
 
     /// Counts the requests in the whole run that suffered exactly `harm`, so a failed request does
-    /// not also count as slow. One exception matches the `faultlab run` report: a transaction that
-    /// was aborted late counts as both failed and slow.
+    /// not also count as slow. The exception is a transaction that was aborted late: a change that
+    /// delays aborts must not look free.
     pub fn count(&self, harm: Harm) -> u64 {
         let late_aborts = if harm == Harm::Slow { self.late_aborts } else { 0 };
         self.entries.iter().filter(|entry| entry.harm == harm).count() as u64 + late_aborts

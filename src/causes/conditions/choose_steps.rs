@@ -4,17 +4,13 @@
 //! step for each fault, the one that held up the harmed requests, and the numbers of an overload.
 //! Importance only decides what fills the remaining room.
 
+use super::causal_order::{self, Group, is_premise, spreads_to};
 use super::cluster_state::Impairment;
-use super::condition_kind::Bottleneck;
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::Fact;
 use super::step::Step;
 use crate::sim::collections::{SmallMap, Sort};
-use crate::sim::{Address, Awaited};
 use crate::sim::{CallFailure, DecisionKind, FaultId};
-
-/// Maps a node to its service, if any.
-type Group<'a> = &'a dyn Fn(Address) -> Option<usize>;
 
 /// Returns the length limit for adding a step of this importance to a failure's explanation. The
 /// step is added only if the explanation has fewer steps than this, so minor steps appear only in
@@ -73,24 +69,6 @@ fn require_premise(ranked: &mut [&mut Step<'_>], effect: usize, group: Group<'_>
     {
         ranked[premise].is_essential = true;
         require_premise(ranked, premise, group);
-    }
-}
-
-fn is_premise(cause: &Fact, effect: &Fact) -> bool {
-    use {ConditionKind as K, DecisionKind as D};
-    match (&cause.kind, &effect.kind) {
-        (
-            K::Decided { kind: D::TimesOut(Awaited::Leader | Awaited::Votes, _), .. },
-            K::Decided { kind: D::StepsDown(_), .. },
-        )
-        | (K::LateWrite { .. }, K::Decided { kind: D::AcceptsStalePrimary { .. }, .. }) => {
-            cause.node == effect.peer
-        }
-        (K::Elected { epoch: new, .. }, K::LateWrite { epoch: old, .. }) => new > old,
-        (K::WorkersBlocked { .. }, K::OverCapacity { bottleneck: Bottleneck::Consumers, .. }) => {
-            true
-        }
-        _ => false,
     }
 }
 
@@ -153,100 +131,9 @@ pub(super) fn choose<'a>(
             chosen.push(step);
         }
     }
-    put_in_causal_order(&mut chosen, group);
+    causal_order::arrange(&mut chosen, group);
+    causal_order::mark_asides(&mut chosen, group);
     chosen
-}
-
-/// Orders steps by time, except that a step follows those that lead to it. Times alone can mislead,
-/// because rates are measured by the second and a state can recur.
-fn put_in_causal_order(steps: &mut [Step<'_>], group: Group<'_>) {
-    steps.order_by_key(|step| (step.first().began(), step.first().first()));
-    for place in 0..steps.len() {
-        let is_ready = |step: &Step<'_>| {
-            !steps[place..].iter().any(|it| {
-                let (cause, effect) = (&it.main().fact, &step.main().fact);
-                leads_to(cause, effect) || is_premise(cause, effect) || spreads_to(it, step, group)
-            })
-        };
-        let next = steps[place..].iter().position(is_ready).unwrap_or(0);
-        steps[place..=place + next].rotate_right(1);
-    }
-}
-
-/// Returns whether the trouble of one service is that of another in turn.
-fn spreads_to(cause: &Step<'_>, effect: &Step<'_>, group: Group<'_>) -> bool {
-    use ConditionKind as K;
-    let (one, other) = (&cause.main().fact, &effect.main().fact);
-    let is_same = |a: Option<Address>, b: Option<Address>| {
-        a.and_then(group).is_some_and(|it| Some(it) == b.and_then(group))
-    };
-    match (&one.kind, &other.kind) {
-        // A rate is dated from the start of its second, but known only at the end.
-        (
-            K::DependencySkipped { has_fallback: true },
-            K::LoadRise { .. } | K::OverCapacity { .. },
-        ) => cause.first().began() <= effect.first().first().at && !is_same(one.peer, other.node),
-        (K::Timeouts { impairment: Some(how), .. }, K::LoadRise { .. }) if how.is_stopped() => {
-            one.node.and_then(group).is_some()
-                && effect.faults.is_empty()
-                && cause.first().began() <= effect.first().first().at
-        }
-        (K::CallsFail { .. } | K::Timeouts { .. }, K::LoadRise { .. }) => {
-            !effect.is_on_path && !cause.faults.is_empty() && is_same(one.node, other.node)
-        }
-        // A slow call is dated from its start, so an outer one seems to precede the faulty one within it.
-        (
-            K::SlowResponses { impairment: Some(_), .. },
-            K::WorkersBlocked { .. } | K::SlowResponses { impairment: None, .. },
-        ) => cause.first().first() <= effect.first().first(),
-        (K::CallsFail { .. } | K::Timeouts { .. }, K::DependencySkipped { .. })
-        | (K::SlowResponses { .. }, K::WorkersBlocked { .. }) => is_same(one.node, other.peer),
-        (K::SlowResponses { .. } | K::PoolWait { .. }, K::PoolWait { .. }) => {
-            is_same(one.node, other.peer) && !is_same(one.peer, other.node)
-        }
-        // The responses of a service are slow because it waits for another.
-        (K::SlowResponses { .. }, K::SlowResponses { impairment: None, .. }) => {
-            is_same(one.peer, other.node) && !is_same(one.node, other.node)
-        }
-        (
-            K::SlowResponses { .. } | K::Timeouts { .. },
-            K::OverCapacity { bottleneck: Bottleneck::Consumers, .. },
-        ) => true,
-        _ => false,
-    }
-}
-
-fn leads_to(cause: &Fact, effect: &Fact) -> bool {
-    use {ConditionKind as K, DecisionKind as D};
-    let is_same_place = cause.node.is_none() || cause.node == effect.node;
-    match (&cause.kind, &effect.kind) {
-        (K::Attempts(_) | K::FailedWriteRead, _) => false,
-        (K::LateCrash, K::QuorumLost { unavailable, .. }) => {
-            unavailable.iter().any(|(_, node)| cause.node == Some(*node))
-        }
-        (K::LateCrash, K::RoleImpaired { impairment: Impairment::Down, .. })
-        | (K::UnreadMessage, K::Decided { .. }) => cause.node == effect.node,
-        (K::InRotation(..), K::ReportedInRotation) => is_same_place,
-        (K::HeartbeatNotDue, K::Decided { .. }) => cause.node == effect.peer,
-        (K::LoadRise { .. } | K::WorkersBlocked { .. }, K::OverCapacity { .. } | K::QueueFull)
-        | (K::OverCapacity { .. }, K::QueueFull | K::Queueing | K::WastedWork)
-        | (
-            K::OverCapacity { .. } | K::QueueFull,
-            K::CallsFail { reason: CallFailure::Overloaded, .. },
-        ) => is_same_place,
-        (
-            K::QuorumLost { .. }
-            | K::Minority { .. }
-            | K::Decided { kind: D::StepsDown(_) | D::LosesQuorum | D::LeaseExpires, .. },
-            K::Reported("no leader", _),
-        )
-        | (
-            K::OverCapacity { .. } | K::QueueFull | K::InRotation(..) | K::Timeouts { .. },
-            K::DependencySkipped { has_fallback: false },
-        )
-        | (_, K::Attempts(_) | K::FailedWriteRead) => true,
-        _ => false,
-    }
 }
 
 fn makes_redundant(chosen: &Step<'_>, step: &Step<'_>) -> bool {
@@ -259,12 +146,20 @@ fn makes_redundant(chosen: &Step<'_>, step: &Step<'_>) -> bool {
 /// Returns whether the sentence about `other` tells nothing new to a reader of that about `one`.
 fn says_the_same(one: &Fact, other: &Fact) -> bool {
     use ConditionKind::{
-        Decided, Elected, ImpairedQuorum, Minority, QueueFull, Queueing, Reported, RoleImpaired,
-        UnfinishedWrite,
+        Decided, Dropped, Elected, ImpairedQuorum, Minority, QueueFull, Queueing, Reported,
+        RoleImpaired, UnfinishedWrite,
     };
     let covers = |quorum: &Fact, role: &Fact| match (&quorum.kind, &role.kind, role.node) {
         (ImpairedQuorum { impaired, .. }, RoleImpaired { impairment, .. }, Some(node)) => {
             impaired[..] == [(*impairment, node)]
+        }
+        (
+            ConditionKind::TooManyFaulty { faulty, .. },
+            RoleImpaired { impairment: Impairment::Byzantine, .. },
+            Some(node),
+        ) => faulty.contains(&node),
+        (RoleImpaired { impairment: Impairment::LosesMessages, .. }, Dropped(_), _) => {
+            [role.node, role.peer].contains(&quorum.node)
         }
         (Minority { .. }, RoleImpaired { .. }, node)
         | (QueueFull, Queueing, node)
@@ -290,7 +185,7 @@ fn says_the_same(one: &Fact, other: &Fact) -> bool {
         (&one.kind, &other.kind),
         (
             Decided { kind: DecisionKind::StepsDown(_), .. },
-            Decided { kind: DecisionKind::SplitsVote(_), .. }
+            Decided { kind: DecisionKind::SplitsVote(_) | DecisionKind::Preempted(_), .. }
         )
     );
     is_sequel || covers(one, other) || covers(other, one)

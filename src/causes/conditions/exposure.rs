@@ -8,7 +8,7 @@ use super::condition_log::{Condition, ConditionLog, request_key};
 use super::throughput::SECOND;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::{ANSWER, CALL};
-use crate::sim::{Address, Awaited, DecisionKind, InstanceEvent, Instant, Span};
+use crate::sim::{Address, Awaited, DecisionKind, InstanceEvent, Instant, Role, Span};
 
 /// Maximum number of harmed requests that are compared with each step, evenly spaced.
 const SAMPLE_MAX: usize = 400;
@@ -144,8 +144,15 @@ impl Exposure<'_> {
         let later = self.log.conditions.iter().filter(|it| it.first() > first);
         let mut periods = match fact.kind {
             K::AwaitingDetection { .. } => {
-                let mut elections = later.filter(|it| matches!(it.fact.kind, K::Elected { .. }));
-                vec![(first.at, elections.next().map_or(end, Condition::began))]
+                // Once no successor could take over anyway, requests wait for something else.
+                let mut ends = self.log.conditions.iter().filter(|other| match other.fact.kind {
+                    K::Elected { .. } => other.first() > first,
+                    K::QuorumLost { .. } | K::RoleImpaired { role: Role::Member, .. } => {
+                        other.extent((first.at, end)) > 0
+                    }
+                    _ => false,
+                });
+                vec![(first.at, ends.next().map_or(end, Condition::began).max(first.at))]
             }
             K::InstanceChange(InstanceEvent::Restarted(_)) => {
                 let starts = later.filter(|it| {

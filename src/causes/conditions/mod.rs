@@ -5,6 +5,7 @@
 //! [`select_relevant`], which compares the log with that of a rerun without the faults.
 
 pub(crate) mod aftermath;
+mod causal_order;
 mod choose_steps;
 pub(crate) mod cluster_state;
 pub(crate) mod condition_kind;

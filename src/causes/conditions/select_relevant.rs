@@ -358,6 +358,7 @@ impl Failure<'_> {
         } else if let Some(percent) = exposure.percent(&step.conditions) {
             step.is_on_path = percent >= ON_PATH_PERCENT;
             step.is_marginal = percent < MARGINAL_PERCENT;
+            step.is_met = !step.is_marginal;
             // A short step may have set off the outage, unless that was already under way, or the
             // step concerns only its own requests.
             let is_late = self.harmed[self.harmed.len() / 4].period.1 < step.first().began();

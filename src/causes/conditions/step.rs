@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::condition_kind::{ConditionKind, Importance};
-use super::condition_log::Condition;
+use super::condition_log::{Condition, Support};
 use super::request_fates::Fate;
 use super::throughput::Rates;
-use crate::sim::{Address, CallFailure, EventId, FaultId};
+use crate::sim::{Address, CallFailure, EventId, FaultId, Instant};
 
 /// Conditions of one kind that are reported together.
 #[derive(Debug)]
@@ -25,8 +25,12 @@ pub(crate) struct Step<'a> {
     pub is_on_path: bool,
     /// Whether few of the harmed requests did.
     pub is_marginal: bool,
+    /// Whether more than a few of them are known to have done so.
+    pub is_met: bool,
     /// Whether the path from the faults to the failure would be broken without the step.
     pub is_essential: bool,
+    /// Whether it came with the faults, but nothing shows that it led to the failure.
+    pub is_aside: bool,
     /// The occurrence that led to the violation being explained, if the trace shows one.
     pub link: Option<EventId>,
 }
@@ -41,7 +45,9 @@ impl<'a> Step<'a> {
             faults: BTreeSet::new(),
             is_on_path: false,
             is_marginal: false,
+            is_met: false,
             is_essential: false,
+            is_aside: false,
             link: None,
         }
     }
@@ -99,6 +105,14 @@ impl<'a> Step<'a> {
     pub fn first(&self) -> &'a Condition {
         let series = self.conditions.iter().copied().filter(|it| it.state().is_none());
         series.min_by_key(|it| (it.began(), it.first())).unwrap_or(self.main())
+    }
+
+    /// Returns whether the step still holds, or happens again, at or after a time.
+    pub fn lasts_past(&self, at: Instant) -> bool {
+        self.conditions.iter().any(|condition| match &condition.support {
+            Support::State(state) => state.to.is_none_or(|to| to.at >= at),
+            Support::Series(series) => series.last().at >= at,
+        })
     }
 
     pub fn count(&self) -> u64 {

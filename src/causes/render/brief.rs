@@ -150,6 +150,9 @@ impl<'a> BriefWriter<'a> {
     /// Offers a step for the explanation. `error` is its form in the full report.
     pub fn add(&mut self, step: &Step<'_>, error: &Finding) {
         use ConditionKind as K;
+        if step.is_aside {
+            return;
+        }
         let (main, mut importance, mut rank) = (step.main(), step.importance, 1 + step.rank);
         let rule = self.narrator.protocol_rule(&main.fact);
         let rule = rule.or_else(|| super::missing_defence::sentence(self.session, main));

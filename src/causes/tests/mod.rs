@@ -11,6 +11,7 @@ mod falsified;
 mod findings;
 mod lines;
 mod message_claims;
+mod order;
 mod paths;
 mod questions;
 mod raw_trace;

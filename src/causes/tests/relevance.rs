@@ -225,8 +225,8 @@ fn a_lasting_false_suspicion_stays_in_the_lanes_after_it_has_ended() {
         assert!(session.silent_stalls().next().is_some());
         let lanes = run.failure_lanes();
         assert!(matches!(&lanes[..], [lane] if lane.what.is_over), "{lanes:?}");
-        // The property only asks that false suspicions end.
-        assert_eq!(run.grade(), Grade::Ok);
+        // The property only asks that false suspicions end, so it holds.
+        assert_eq!(run.grade(), Grade::Degraded);
     }
 }
 

@@ -15,8 +15,9 @@ use crate::lab::assessment::Grade;
 use crate::lab::assessment::{Assessment, Unobserved};
 use crate::lab::session::read_checker::BadRead;
 use crate::lab::session::request_log::Status;
-use crate::oracles::Severity;
+use crate::lab::text::typography::capitalised;
 use crate::oracles::finding::format_exact;
+use crate::oracles::{Severity, display_names};
 use crate::sim::{Instant, Outcome};
 
 pub const fn grade_word(grade: Grade) -> &'static str {
@@ -42,6 +43,10 @@ fn describe(unobserved: Unobserved) -> String {
         Unobserved::NoLeader(Instant::ZERO) => "No leader was ever elected".to_owned(),
         Unobserved::NoLeader(since) => format!("No leader from {} to the end", time(since)),
         Unobserved::NoQuorum(since) => format!("No quorum from {} to the end", time(since)),
+        Unobserved::PastStall(property, from, to) => {
+            let name = capitalised(display_names::for_property(property).violation);
+            format!("{name} from {} to {}", time(from), time(to))
+        }
         Unobserved::RepeatedWrites(number) => twice(number, "write", "applied"),
         Unobserved::RepeatedMessages(number) => twice(number, "queued message", "processed"),
     }

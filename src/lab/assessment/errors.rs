@@ -189,7 +189,7 @@ fn present_outage(run: &Assessment<'_>) -> Option<Outage> {
 /// Returns the immediate effect of a fault, if the run shows it.
 pub(super) fn direct<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Option<Error<'a>> {
     let evidence = Evidence::of_activation(fault)?;
-    if fault.effect != FaultEffect::NodesDown {
+    if fault.effect != FaultEffect::NodesDown && fault.exhausted.is_none() {
         let nodes = fault.origins(run.session);
         let kind = match (fault.effect, run.session.first_conflict(fault.fault.id)) {
             (FaultEffect::ConflictingMessages, None) => ErrorKind::TwoCopies(nodes, evidence),

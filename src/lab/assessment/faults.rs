@@ -25,6 +25,8 @@ pub(crate) struct AssessedFault {
     /// The record at which the run began to differ from that without the fault, and its time.
     pub activated: Option<(EventId, Instant)>,
     pub healed: Option<Instant>,
+    /// When a leak has crashed its node.
+    pub exhausted: Option<Instant>,
     /// The first notice of each kind, oldest first. None is by a faulty node.
     pub notices: Vec<Noticed>,
     /// The first time since the injection that another node replaced the leader, and that node.
@@ -33,16 +35,32 @@ pub(crate) struct AssessedFault {
     pub has_hit_leader: bool,
 }
 
+fn crash_of_leak(
+    session: &Session,
+    fault: &Fault,
+    targets: &[Address],
+    onset: Instant,
+) -> Option<Instant> {
+    let FaultSpec::Leak { latent, gray, .. } = *fault.spec.inner() else { return None };
+    let (crash, ..) = session.lives().find(|(at, node, state)| {
+        *state == ProcessState::Down && targets.contains(node) && *at >= onset + latent + gray
+    })?;
+    Some(crash)
+}
+
 impl AssessedFault {
     /// Lists the faults injected so far, oldest first.
     pub(super) fn all(session: &Session) -> Vec<AssessedFault> {
         let assess = |(fault, stage): (Fault, FaultStatus)| {
             let history = session.fault_history(fault.id);
+            let targets: Vec<Address> = history.targets.iter().map(|(_, node)| *node).collect();
+            let onset = history.applied.map_or(fault.at, |(_, at)| at);
+            let healed = history.healed.map(|(_, at)| at);
+            let exhausted = crash_of_leak(session, &fault, &targets, onset)
+                .filter(|crash| healed.is_none_or(|healed| *crash <= healed));
             // A leak slows nothing down in a node that gets no request, but it still ends in a crash.
-            let has_only_crashed = matches!(fault.spec.inner(), FaultSpec::Leak { .. })
-                && history.activated.is_some_and(|(_, began)| {
-                    session.lives().any(|(at, _, state)| at == began && state == ProcessState::Down)
-                });
+            let has_only_crashed =
+                history.activated.is_some_and(|(_, began)| Some(began) == exhausted);
             AssessedFault {
                 effect: if has_only_crashed {
                     FaultEffect::NodesDown
@@ -53,14 +71,15 @@ impl AssessedFault {
                     .targets
                     .iter()
                     .any(|(_, node)| Some(*node) == history.replaced),
-                targets: history.targets.iter().map(|(_, node)| *node).collect(),
+                targets,
                 injected: history.injected,
-                onset: history.applied.map_or(fault.at, |(_, at)| at),
+                onset,
                 is_armed: history.applied.is_none()
                     && stage != FaultStatus::Healed
                     && matches!(fault.spec, FaultSpec::After { .. }),
                 activated: history.activated,
-                healed: history.healed.map(|(_, at)| at),
+                healed,
+                exhausted,
                 notices: history.notices,
                 failover: history.failover.map(|(_, at, leader)| (at, leader)),
                 fault,

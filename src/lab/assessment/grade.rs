@@ -29,6 +29,8 @@ pub(crate) enum Unobserved {
     /// The run has had no leader since then, and no client has tried it.
     NoLeader(Instant),
     NoQuorum(Instant),
+    /// A liveness property was not met from the one time to the other, but is met in the end.
+    PastStall(&'static str, Instant, Instant),
     RepeatedWrites(u64),
     RepeatedMessages(u64),
 }
@@ -81,7 +83,20 @@ impl Assessment<'_> {
             Some(_) => Unobserved::RepeatedMessages(repeats),
             None => Unobserved::RepeatedWrites(repeats),
         });
-        self.final_outage().into_iter().chain(repeats).collect()
+        self.final_outage().into_iter().chain(self.past_stall()).chain(repeats).collect()
+    }
+
+    /// Returns a stall that is in the lanes, but of which the final verdicts know nothing.
+    fn past_stall(&self) -> Option<Unobserved> {
+        let verdicts = self.session.panel().verdicts(self.now);
+        let is_reported = |property| {
+            verdicts.iter().any(|verdict| verdict.property == property && verdict.first.is_some())
+        };
+        let stall = self
+            .session
+            .silent_stalls()
+            .find(|stall| !self.is_error(&stall.finding) && !is_reported(stall.finding.property))?;
+        Some(Unobserved::PastStall(stall.finding.property, stall.finding.at, stall.last))
     }
 
     /// Returns the outage with which the run ends, if no request has met it.

@@ -7,8 +7,8 @@ use std::mem::discriminant;
 
 use super::findings::Episode;
 use super::{
-    AssessedFault, Assessment, Error, ErrorKind, Evidence, Failure, FailureKind, Outage, errors,
-    failures, properties,
+    AssessedFault, Assessment, Error, ErrorKind, Evidence, Failure, FailureKind, FaultEffect,
+    Outage, errors, failures, properties,
 };
 use crate::lab::service_levels::RequestGroup;
 use crate::lab::session::request_log::{BURST_GAP, Suffering};
@@ -104,6 +104,7 @@ impl<'a> Assessment<'a> {
         lanes.extend(self.backlog_lane());
         lanes.extend(self.faults.iter().rev().filter_map(|fault| self.direct_lane(fault)));
         lanes.extend(self.faults.iter().filter_map(|fault| self.copies_lane(fault)));
+        lanes.extend(self.faults.iter().filter_map(|fault| self.leak_lane(fault)));
         lanes.extend(self.current.errors.iter().map(|error| self.present_lane(error)));
         if let Some(unprovoked) = self.unprovoked_lane() {
             // A slow first election, for example, has an error of its own.
@@ -209,6 +210,18 @@ impl<'a> Assessment<'a> {
         let bars: Vec<Bar> = down.iter().map(own).filter(|bar| bar.start < bar.end).collect();
         // A crash that has taken no time yet is still an error.
         Some(Lane { what, bars: if bars.is_empty() { vec![Bar::at(period.start)] } else { bars } })
+    }
+
+    /// Returns the lane of the slow phase of a leak, once the crash has ended it.
+    fn leak_lane(&self, fault: &AssessedFault) -> Option<Lane<Error<'a>>> {
+        let end = fault.exhausted?;
+        if fault.effect == FaultEffect::NodesDown {
+            return None;
+        }
+        let evidence = Evidence::of_activation(fault)?;
+        let bar = Bar { start: evidence.at(), end };
+        let kind = ErrorKind::Direct(fault.effect, fault.targets.clone(), evidence);
+        Some(Lane { what: Error { kind, is_over: true }, bars: vec![bar] })
     }
 
     /// Returns the lane of an equivocation up to its first conflict, if requests suffered by then.

@@ -142,7 +142,8 @@ pub(crate) enum Fact {
         nodes: Vec<Address>,
     },
     SharesBug {
-        nodes: usize,
+        /// The nodes that it has crashed so far.
+        nodes: Vec<Address>,
     },
     SeesThrough {
         sender: Address,

@@ -107,7 +107,6 @@ const fn is_reaction(fact: &Fact) -> bool {
             | F::RaisesAlarm { .. }
             | F::SeesThrough { .. }
             | F::MakesUp { .. }
-            | F::IsHeard { .. }
             | F::EndsDoubt { .. }
             | F::StartsView { .. }
             | F::TakesTurn
@@ -136,6 +135,5 @@ const fn is_reaction(fact: &Fact) -> bool {
             | F::Cleared { .. }
             | F::PhiExceeded { .. }
             | F::AllSuspect { .. }
-            | F::Responds { .. }
     )
 }

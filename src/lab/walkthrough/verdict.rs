@@ -116,7 +116,7 @@ impl<'a> Verdict<'a> {
     }
 }
 
-impl Outcome<'_> {
+impl<'a> Outcome<'a> {
     /// Returns whether no harm is going on.
     pub const fn is_calm(self) -> bool {
         use Outcome as O;
@@ -127,9 +127,13 @@ impl Outcome<'_> {
     }
 
     /// Judges a repair at `at`, after which there may be no fault left to tolerate.
-    fn after_repair(self, run: &Assessment<'_>, at: Instant) -> Self {
+    fn after_repair(self, run: &Assessment<'a>, at: Instant) -> Self {
         match self {
-            Outcome::Unsafe(finding) if finding.at < at => Outcome::AlreadyUnsafe(finding),
+            Outcome::Unsafe(finding) if finding.at < at => {
+                let mut all = violations(run.session, EventId(0));
+                let first = all.find(|first| first.property == finding.property);
+                Outcome::AlreadyUnsafe(first.unwrap_or(finding))
+            }
             outcome if run.other_fault().is_some() => outcome,
             Outcome::Delayed if is_failing(run) => Outcome::Degraded,
             Outcome::Tolerated | Outcome::Delayed => Outcome::Recovered,
@@ -233,10 +237,8 @@ fn detection<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Option<(Outcome
     let is_mistake = |finding: &&Finding| properties::is(finding, &[&false_suspicion::KIND]);
     // The faulty node may suspect all the others, but the point is what they think of it.
     let mistakes = run.session.active_findings().into_iter().filter(is_mistake);
-    let telling = mistakes.min_by_key(
-        |finding| !matches!(finding.subject, Subject::Pair(_, of) if fault.targets.contains(&of)),
-    );
-    if let Some(Subject::Pair(by, of)) = telling.map(|finding| finding.subject) {
+    let is_of_other = |finding: &&Finding| !matches!(finding.subject, Subject::Pair(_, of) if fault.targets.contains(&of));
+    if let Some(Subject::Pair(by, of)) = mistakes.min_by_key(is_of_other).map(|own| own.subject) {
         return Some((Outcome::Mistaken { by, of }, &ACCURACY));
     }
     if is_failing(run) {
@@ -249,8 +251,8 @@ fn detection<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Option<(Outcome
     if matches!(run.session.scenario().protocol, ProtocolSpec::Swim(_)) {
         return None;
     }
-    let past = run.all_findings().filter(is_mistake).find(|past| past.event > fault.injected)?;
-    let Subject::Pair(_, of) = past.subject else { return None };
+    let past = run.all_findings().filter(is_mistake).filter(|past| past.event > fault.injected);
+    let Subject::Pair(_, of) = past.min_by_key(is_of_other)?.subject else { return None };
     Some((Outcome::Cleared(of), &ACCURACY))
 }
 

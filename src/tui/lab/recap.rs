@@ -169,8 +169,13 @@ impl Recap {
             .find(|error| has_election && error.finding().is_some_and(properties::is_no_leader));
         let Some(error) = leaderless.cloned().or_else(|| run.direct_error()) else { return };
         let error = assessment_text::error(run, &error);
-        let detail = error.details.first().map(|detail| format!(" ({detail})"));
-        let text = error.title + &detail.unwrap_or_default();
+        let mut text = error.title;
+        // Beside another fault, an error of the same name may go on.
+        if let Some(detail) = error.details.first()
+            && run.other_fault().is_none()
+        {
+            text = format!("{text} ({detail})");
+        }
         let at = run.fault().map_or(run.now, AssessedFault::began);
         self.entries.insert(
             place,
@@ -208,7 +213,14 @@ impl Recap {
         if story.events.iter().any(|step| states_finding(&step.fact)) {
             return;
         }
-        let mut text = sentence(&said.statement);
+        // Unless the steps lead to it, it would read as their result.
+        let is_apart = !story.is_unsafe
+            && story
+                .events
+                .last()
+                .is_some_and(|last| last.at < finding.at && story.link(&last.fact) != Link::Error);
+        let mut text =
+            sentence(&if is_apart { format!("later, {}", said.statement) } else { said.statement });
         if let Some((_, sequel)) = said.sequel {
             text = format!("{text} {}", sentence(&sequel));
         }

@@ -30,6 +30,8 @@ pub struct RemedySearch {
     /// until they start.
     probability: Option<FailureProbability>,
     fix_candidates: Remedies,
+    /// Whether `best` only makes the failure smaller or less likely.
+    pub(crate) is_partial: bool,
     /// Whether the search is paused because the user has closed the panel that shows its results.
     paused: bool,
     /// Set when the user jumps to the moment at which the failure became likely, so that they can
@@ -50,6 +52,7 @@ impl RemedySearch {
             dormant: Vec::new(),
             said: Vec::new(),
             best: None,
+            is_partial: false,
             odds: None,
             probability: None,
             paused: false,
@@ -128,6 +131,7 @@ impl RemedySearch {
             self.dormant = self.fix_candidates.dormant(chain, &tried);
             let search =
                 tried.iter().find(|remedy| remedy.is_apt && remedy.outcome <= Outcome::Less);
+            self.is_partial = search.is_some_and(|remedy| remedy.outcome == Outcome::Less);
             self.best = search.map(|remedy| remedy.change.clone());
         }
         let decided =

@@ -113,7 +113,7 @@ fn a_stale_read_names_the_deposed_leader_and_not_a_decoy() {
                     workload: Register(clients: 6, rate_per_second: 120, keys: 2)";
     let told = told(&scenario(settings, &[decoy, CUT_LEADER]), "linearizable", &[2]);
     assert!(told.contains("still answers clients as leader"), "{told}");
-    assert!(told.contains("cannot exchange messages with any other node"), "{told}");
+    assert!(told.contains("cannot get a reply from any other node"), "{told}");
 }
 
 #[test]

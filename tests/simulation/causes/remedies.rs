@@ -50,7 +50,7 @@ fn check_quorum_remedies_an_asymmetric_partition() {
     let chain = chain(&session);
     let errors: Vec<&str> = chain.errors.iter().map(|error| &*error.text).collect();
     assert!(
-        errors.iter().any(|text| text.contains("cannot exchange messages with any other node")),
+        errors.iter().any(|text| text.contains("cannot get a reply from any other node")),
         "{errors:?}"
     );
     let all = evaluate_remedies(&session);

@@ -29,7 +29,7 @@ fn relevance(finding: &Finding) -> Option<Relevance> {
         }
         (_, "impaired") => (ExplainedFailures::Both, Importance::Key),
         (_, "gray failure" | "false alarm") => (ExplainedFailures::Liveness, Importance::Minor),
-        (_, "lacks acknowledged data" | "stale write") => {
+        (_, "lacks acknowledged data" | "stale write" | "two leaders") => {
             (ExplainedFailures::Safety, Importance::Supporting)
         }
         (_, "diverged log" | "stale leader") => (ExplainedFailures::Safety, Importance::Minor),

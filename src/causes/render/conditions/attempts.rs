@@ -45,9 +45,18 @@ fn describe_fate(narrator: &Narrator, (fate, nodes): &(Fate, BTreeSet<Address>))
 fn outcome_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
     Some(match &it.fact.kind {
         ConditionKind::Attempts(fates) => {
-            let fates: Vec<String> = fates.iter().map(|it| describe_fate(narrator, it)).collect();
+            let mut told: Vec<String> = Vec::new();
+            for (place, fate) in fates.iter().enumerate() {
+                let is_same_place = place > 0 && fates[place - 1].1 == fate.1;
+                told.push(match fate.0 {
+                    Fate::TimedOut(None) if is_same_place => {
+                        "also get no response in time".to_owned()
+                    }
+                    _ => describe_fate(narrator, fate),
+                });
+            }
             let whose = if fates.len() > 1 { "some" } else { "clients'" };
-            format!("{whose} attempts {}", fates.join(", and others "))
+            format!("{whose} attempts {}", told.join(", and others "))
         }
         ConditionKind::FailedWriteRead => {
             "a timeout undoes nothing, so reads return the values of writes that timed out"

@@ -102,7 +102,7 @@ fn quorum_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Stri
                 _ => "a quorum",
             };
             let node = if role.is_empty() { &it.all_nodes } else { node };
-            format!("{role}{node} cannot exchange messages with {others}")
+            format!("{role}{node} cannot get a reply from {others}")
         }
         ConditionKind::TooManyFaulty { faulty, total, tolerated } => {
             let are = inflect(faulty.len(), "is", "are");

@@ -182,20 +182,24 @@ fn correlated(trace: &Trace<'_>) -> Events {
     if events.len() == EVENTS_MAX {
         events.remove(1);
     }
-    let crash = trace
-        .since_fault()
-        .iter()
-        .find(|record| record.what == EventKind::Life(ProcessState::Down))?;
-    let nodes = distinct(trace.fault.targets.iter().copied());
-    let fact = if let FaultSpec::Correlated { effect: Effect::Poison, .. } =
+    let mut crashes = trace.since_fault().iter().filter(|record| {
+        record.what == EventKind::Life(ProcessState::Down)
+            && record.who.is_some_and(|node| trace.is_target(node))
+    });
+    let opening = if let FaultSpec::Correlated { effect: Effect::Poison, .. } =
         trace.fault.fault.spec.inner()
     {
-        Fact::SharesBug { nodes: nodes.len() }
+        // The next step is about one of these nodes, which need not be the first to crash.
+        let earlier: Vec<&Record> = crashes.filter(|crash| crash.id < events[0].record()).collect();
+        let nodes = distinct(earlier.iter().filter_map(|crash| crash.who));
+        trace.event(earlier.last()?, Fact::SharesBug { nodes })?
     } else {
         let (kind, name) = failure_domain(trace.session, &trace.fault.fault)?;
-        Fact::LosePower { domain: format!("{} {name}", kind.word()), nodes }
+        let nodes = distinct(trace.fault.targets.iter().copied());
+        let domain = format!("{} {name}", kind.word());
+        trace.event(crashes.next()?, Fact::LosePower { domain, nodes })?
     };
-    events.insert(0, trace.event(crash, fact)?.about(events[0].topic));
+    events.insert(0, opening.about(events[0].topic));
     Some(events)
 }
 

@@ -271,10 +271,12 @@ impl Return<'_> {
             message.detail.answers() == Some(Outcome::Written)
                 && self.is_overdue(first, message.record)
         });
+        // A short absence may simply have had no write.
+        let is_long = self.start.at.since(first.at) > self.trace.session.scenario().bounds.on_time;
         let response = self.later().sent().find(|message| {
             message.detail.answers() == Some(Outcome::Written)
                 && matches!(message.to, Address::Client(_))
-                && (message.from == self.node || !was_serving)
+                && (message.from == self.node || is_long && !was_serving)
         })?;
         Some((
             Missed::Unknown,

@@ -31,6 +31,11 @@ pub(crate) fn remark(
         (Outcome::Unsafe(finding), ..) if !walkthrough.is_unsafe => {
             return Some(findings::headline(&run.session.evidence(finding)));
         }
+        (_, Some(assumption), Some(_)) if !assumption.is_broken_by(run, fault) => {
+            let mut active = run.faults.iter().filter(|other| other.healed.is_none());
+            let other = active.rfind(|other| assumption.is_broken_by(run, other))?;
+            return Some(format!("{} is still active, and breaks an assumption", other.fault.id));
+        }
         (_, Some(assumption), _) if !is_limit => caveat(assumption),
         (.., Some(other)) if is_repair || is_harmed && !is_explained => {
             return Some(format!("{} is still active", other.fault.id));
@@ -43,7 +48,7 @@ pub(crate) fn remark(
 }
 
 pub(crate) fn cleared(fault: FaultId) -> String {
-    format!("the run has its failures without {fault} too")
+    format!("the failures also occur without {fault}")
 }
 
 /// Says what a fault has shown.

@@ -96,12 +96,8 @@ fn statement(session: &Session, event: &KeyEvent) -> String {
         F::LosePower { domain, nodes } => {
             format!("one power cut in {domain} stops {} at once", list(nodes))
         }
-        F::SharesBug { nodes } => {
-            format!(
-                "{who} crashes on a bug in a version that is on {}",
-                format_count(*nodes, "node")
-            )
-        }
+        F::SharesBug { nodes } if nodes.len() == 1 => format!("a bug in its version crashes {who}"),
+        F::SharesBug { nodes } => format!("one bug in their version crashes {}", list(nodes)),
         F::SeesThrough { sender } => {
             format!("{who} checks what {sender} has sent, and does not accept it")
         }

@@ -101,15 +101,18 @@ fn conclusion(context: &Context<'_>, lab: &Lab) -> Vec<(StyleRole, String)> {
     let confirmed =
         lab.inquiry.is_none().then(|| (StyleRole::Text, explained.brief.confirmation.clone()));
     let search = lab.helps.as_ref().filter(|it| it.finding.same(&explained.finding));
+    let is_partial = search.is_some_and(|search| search.is_partial);
     let fix = match (progress(lab), search.map(|it| &it.best)) {
         (Some(progress), _) => Some((StyleRole::Muted, progress)),
         (_, Some(Some(best))) if lab.guide.is_some() => {
-            Some((StyleRole::Leader, format!("A fix: {best}.")))
+            let kind = if is_partial { "partial fix" } else { "fix" };
+            Some((StyleRole::Leader, format!("A {kind}: {best}.")))
         }
-        (_, Some(Some(best))) => Some((
-            StyleRole::Leader,
-            format!("Press {} to rerun with {best}.", context.keymap.key(Action::Remedy)),
-        )),
+        (_, Some(Some(best))) => {
+            let key = context.keymap.key(Action::Remedy);
+            let limit = if is_partial { " (a partial fix)" } else { "" };
+            Some((StyleRole::Leader, format!("Press {key} to rerun with {best}{limit}.")))
+        }
         (_, Some(None)) => match search.and_then(|search| search.said.first()) {
             Some(said) => Some((StyleRole::Leader, said.clone())),
             // The hint is about to offer a defence, which that sentence would seem to rule out.

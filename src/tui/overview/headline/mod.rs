@@ -294,6 +294,10 @@ fn reaction(summary: &RunSummary<'_>) -> String {
     let Some(fault) = run.fault().filter(|it| !it.targets.is_empty()) else {
         return client_impact(run);
     };
+    // There is nothing to notice yet.
+    if fault.activated.is_none() {
+        return String::new();
+    }
     let hits_leader = run.cluster.leaders.first().is_some_and(|it| fault.targets.contains(&it.0));
     let is_silent = matches!(fault.effect, FaultEffect::Paused | FaultEffect::LostBothWays);
     // The others may already have reacted to an earlier fault on the same node.

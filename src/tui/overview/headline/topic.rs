@@ -65,10 +65,16 @@ pub(super) fn is_of_other_member(summary: &RunSummary<'_>, finding: &Finding) ->
     !finding.is_safety() && matches!(topic, Topic::Member(other) if other != followed)
 }
 
-/// Returns whether a turn is a success, which would seem to deny the failure that is told above it.
-fn belies_headline(summary: &RunSummary<'_>, turn: Turn) -> bool {
+/// Returns whether a report is a success that would seem to deny what is told above it.
+fn belies_headline(summary: &RunSummary<'_>, report: &Report) -> bool {
+    if let Turn::Leads(role, _) = report.turn
+        && role.is_alone()
+    {
+        let leaders = &summary.assessment.cluster.leaders;
+        return !leaders.iter().any(|(leader, _)| report.who.contains(leader));
+    }
     let is_success = matches!(
-        turn,
+        report.turn,
         Turn::Returns(Outcome::Read(_) | Outcome::Written) | Turn::Concludes { commits: true }
     );
     // The headline may lag behind the run.
@@ -85,7 +91,7 @@ pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
     let (shot, run) = (summary.shot()?, summary.moment);
     let topic = shot.topic();
     let name = name(summary, topic, shot.op);
-    let report = summary.focus?.report().filter(|report| !belies_headline(summary, report.turn));
+    let report = summary.focus?.report().filter(|report| !belies_headline(summary, report));
     let Some(Report { turn, who, told_by, .. }) = report else {
         return Some(match shot.timeouts.first().filter(|_| topic == Topic::Election) {
             Some(it) => format!("The {} is running out at {}.", timer_title(it.timer), it.node),
@@ -119,7 +125,9 @@ pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
         }
         Turn::Returns(Outcome::Read(None)) => format!("{name} found no value"),
         Turn::Returns(Outcome::Written) => format!("{name} succeeded"),
-        Turn::Returns(_) if run.session.facts().decides_once => format!("{name} was declined"),
+        Turn::Returns(_) if run.session.facts().decides_once => {
+            format!("{name} was declined, as a value is already chosen")
+        }
         Turn::Returns(_) => format!("{name} was rejected"),
         Turn::GivesUp => format!("{nodes} gave up waiting for a response"),
         Turn::Stores => format!("{name} spread to {nodes}"),

@@ -2,7 +2,7 @@
 
 use super::{Headline, dated, sentence};
 use crate::faults;
-use crate::lab::assessment::{Assessment, State};
+use crate::lab::assessment::{Assessment, FaultEffect, State};
 use crate::lab::text::fault_descriptions;
 use crate::lab::walkthrough::{Outcome, Verdict, Walkthrough, wording};
 use crate::tui::overview::focus::{Narration, Stage};
@@ -37,6 +37,10 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
         "FAILOVER".clone_into(&mut headline.word);
     }
     match *stage {
+        // A lull between two bad requests is no recovery while the fault goes on.
+        Stage::Waiting if matches!(run.state, State::Recovering(_)) && is_going_on(run) => {
+            "DEGRADED".clone_into(&mut headline.word);
+        }
         Stage::Waiting => {}
         Stage::Events(told) => {
             let latest = match events(summary, walkthrough, told).pop() {
@@ -76,6 +80,10 @@ pub(super) fn due_verdict(run: &Assessment<'_>, usual: &Headline) -> Option<Head
 /// whatever the run does.
 pub(super) fn is_lucky(run: &Assessment<'_>) -> bool {
     run.occasion.is_some() && Verdict::of(run, None).is_some_and(|verdict| verdict.caveat.is_some())
+}
+
+fn is_going_on(run: &Assessment<'_>) -> bool {
+    run.fault().is_some_and(|fault| fault.healed.is_none()) && !is_failed_over(run)
 }
 
 fn is_failed_over(run: &Assessment<'_>) -> bool {
@@ -155,7 +163,9 @@ fn interim_word(run: &Assessment<'_>) -> Option<&'static str> {
     if fault.healed.is_some() && run.other_fault().is_some() {
         return None;
     }
-    Some(if fault.healed.is_some() {
+    // A burst is over at once, but its harm is still to come.
+    let is_harm_due = fault.effect == FaultEffect::ExtraLoad && run.failure().is_none();
+    Some(if fault.healed.is_some() && !is_harm_due {
         "RECOVERING"
     } else if is_failed_over(run) {
         "FAILOVER"
