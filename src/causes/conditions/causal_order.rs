@@ -95,7 +95,8 @@ fn underlies(cause: &Step<'_>, effect: &Step<'_>) -> bool {
         K::ImpairedQuorum { .. }
         | K::QuorumLost { .. }
         | K::HeartbeatsArrive { is_temporary: true } => is_reaction,
-        K::LateCrash | K::DiskFull => is_timeout,
+        K::LateCrash => is_timeout,
+        K::DiskFull => is_timeout || matches!(other.kind, K::QuorumLost { .. }),
         K::HeartbeatsArrive { .. } => false,
         _ => is_symptom(one) && is_reaction,
     };
@@ -194,7 +195,7 @@ fn leads_to(cause: &Fact, effect: &Fact) -> bool {
         (K::LateCrash, K::QuorumLost { unavailable, .. }) => {
             unavailable.iter().any(|(_, node)| cause.node == Some(*node))
         }
-        (K::LateCrash, K::RoleImpaired { impairment: Impairment::Down, .. })
+        (K::LateCrash | K::DiskFull, K::RoleImpaired { impairment: Impairment::Down, .. })
         | (K::UnreadMessage, K::Decided { .. }) => cause.node == effect.node,
         (K::InRotation(..), K::ReportedInRotation) => is_same_place,
         (K::HeartbeatNotDue, K::Decided { .. }) => cause.node == effect.peer,

@@ -144,15 +144,16 @@ impl Exposure<'_> {
         let later = self.log.conditions.iter().filter(|it| it.first() > first);
         let mut periods = match fact.kind {
             K::AwaitingDetection { .. } => {
-                // Once no successor could take over anyway, requests wait for something else.
-                let mut ends = self.log.conditions.iter().filter(|other| match other.fact.kind {
-                    K::Elected { .. } => other.first() > first,
-                    K::QuorumLost { .. } | K::RoleImpaired { role: Role::Member, .. } => {
-                        other.extent((first.at, end)) > 0
-                    }
-                    _ => false,
+                let mut elections = later.filter(|it| matches!(it.fact.kind, K::Elected { .. }));
+                // If no successor could take over anyway, requests wait for something else.
+                let obstacle = self.log.conditions.iter().find(|other| {
+                    matches!(
+                        other.fact.kind,
+                        K::QuorumLost { .. } | K::RoleImpaired { role: Role::Member, .. }
+                    ) && other.extent((first.at, end)) > 0
                 });
-                vec![(first.at, ends.next().map_or(end, Condition::began).max(first.at))]
+                let over = elections.next().or(obstacle).map_or(end, Condition::began);
+                vec![(first.at, over.max(first.at))]
             }
             K::InstanceChange(InstanceEvent::Restarted(_)) => {
                 let starts = later.filter(|it| {

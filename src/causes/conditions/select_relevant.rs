@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
-use super::condition_log::{Condition, ConditionLog, Support, request_key};
+use super::condition_log::{Condition, ConditionLog, Fact, Support, request_key};
 use super::ending::end_of_wait;
 use super::exposure::{self, Exposure, Harmed, Period, Reach};
 use super::step::Step;
@@ -208,9 +208,6 @@ impl Failure<'_> {
                 .events()
                 .last()
                 .is_some_and(|it| it.record.at < condition.began() + LEAD_MAX);
-        // Clients do not ask the nodes' failure detector where to send a request.
-        let is_bystander = *kind == ConditionKind::AwaitingDetection { is_lease: false }
-            && self.focus.subject.is_some();
         let bypassing = self.harmed.iter().filter(|request| request.bypasses(kind)).count();
         let is_bypassed = bypassing * 100 > self.harmed.len() * (100 - ON_PATH_PERCENT);
         let place = (condition.fact.node, condition.fact.peer);
@@ -225,11 +222,25 @@ impl Failure<'_> {
             && !is_one_of_many
             && !is_empty
             && !is_fleeting
-            && !is_bystander
+            && !self.is_bystander(&condition.fact)
             && !is_bypassed
             && condition.extent(self.lead_up) > 0
             && !self.is_told_by_outcomes(condition)
             && !(self.is_itself)(condition)
+    }
+
+    /// Clients do not ask the nodes' failure detector where to send a request. Nor does the time that
+    /// it needs explain anything but a delay.
+    fn is_bystander(&self, fact: &Fact) -> bool {
+        let is_of_request = self.focus.subject.is_some();
+        match fact.kind {
+            ConditionKind::AwaitingDetection { is_lease: false } => {
+                is_of_request || self.class != ExplainedFailures::Liveness
+            }
+            // Only the heartbeats of a pure detector have a label.
+            ConditionKind::HeartbeatsArrive { .. } => is_of_request && !fact.label.is_empty(),
+            _ => false,
+        }
     }
 
     /// Returns whether a node's wait that ended at `end` was over too early to explain the failure.
@@ -337,6 +348,9 @@ impl Failure<'_> {
         let (reach, kind) = (exposure::reach(main, self.is_partial), &main.fact.kind);
         if reach == Reach::Nothing {
             limit = Importance::Supporting;
+            // No request waits on an election's result, but a violation may need its winner.
+            step.is_met = self.class == ExplainedFailures::Safety
+                && matches!(kind, ConditionKind::Elected { .. });
         } else if self.harmed.is_empty() {
             step.is_on_path = step.importance < Importance::Minor;
             if self.class != ExplainedFailures::Liveness {

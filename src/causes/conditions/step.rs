@@ -25,7 +25,7 @@ pub(crate) struct Step<'a> {
     pub is_on_path: bool,
     /// Whether few of the harmed requests did.
     pub is_marginal: bool,
-    /// Whether more than a few of them are known to have done so.
+    /// Whether more than a few of them are known to have done so, or a violation involves it.
     pub is_met: bool,
     /// Whether the path from the faults to the failure would be broken without the step.
     pub is_essential: bool,

@@ -529,6 +529,11 @@ impl<'a> BriefWriter<'a> {
         let is_attempts = |kind: &ConditionKind| matches!(kind, ConditionKind::Attempts(_));
         self.errors.retain(|it| !is_of_aborts || it.is_essential || !is_attempts(&it.fact.kind));
         self.prefer_telling_steps(aftermath.is_some());
+        for error in &mut self.errors {
+            // A commit or an abort is wrong only if it contradicts another.
+            let is_outcome = matches!(error.fact.kind, ConditionKind::TransactionOutcome { .. });
+            error.line.is_reaction |= is_outcome && !finding.is_safety();
+        }
 
         self.add_sharing(&ids, size.map(|it| it.0));
         // The sentence of a scripted fault already says which message or node it acts on.

@@ -20,6 +20,9 @@ pub(super) fn said(session: &Session, harm: Harm, count: u64, are_aborted: bool)
         Harm::Slow if u64::from(counts.slow) == count => {
             (run.slow_requests(), "with those still waiting")
         }
+        Harm::Slow if run.slow_requests() > counts.slow => {
+            (run.slow_requests(), "in the whole run, with those still waiting")
+        }
         Harm::Slow => (run.slow_requests(), "in the whole run"),
         Harm::Unanswered => (counts.failed(), "fail in the whole run"),
         Harm::Failed => (counts.failed(), "in the whole run"),

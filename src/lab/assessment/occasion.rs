@@ -1,6 +1,6 @@
 //! The injection or repair that the screen is about.
 
-use super::FaultEffect;
+use super::{AssessedFault, FaultEffect};
 use crate::lab::tour::Tour;
 use crate::lab::{Fault, Session};
 use crate::sim::{Input, Instant, Span};
@@ -16,6 +16,11 @@ pub(crate) struct Occasion {
 }
 
 impl Occasion {
+    /// Returns whether this is a repair that has healed `fault`, perhaps among others.
+    pub fn has_ended(&self, fault: &AssessedFault) -> bool {
+        self.is_repair && fault.healed.is_some_and(|healed| self.at.since(healed) <= ONE_KEY)
+    }
+
     /// Returns the latest one. Lessons, scripts and service graphs have none.
     pub fn latest(session: &Session) -> Option<Occasion> {
         if session.is_in_lesson() || Tour::of(session).is_none() {

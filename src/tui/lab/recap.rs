@@ -12,7 +12,7 @@ use crate::lab::walkthrough::{
 use crate::lab::{FaultStatus, Names, Seek, Session};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Severity};
-use crate::sim::Instant;
+use crate::sim::{FaultId, Instant};
 use crate::tui::overview::illustration::{Illustration, Still};
 use crate::tui::widgets::assessment_text;
 
@@ -133,7 +133,7 @@ impl Recap {
         self.entries.push(Entry { link, text: sentence(text), at, illustration: None });
     }
 
-    /// Names the story's fault, and those that were active when it came. A repair has only its own.
+    /// Names the story's fault, and those that share its page.
     fn add_faults(&mut self, run: &Assessment<'_>, story: &Walkthrough) {
         let own = &story.occasion.fault;
         if run.session.fault_history(own.id).activated.is_none() {
@@ -141,12 +141,7 @@ impl Recap {
                 fault_descriptions::describe_with_status(run.session, own, FaultStatus::Dormant);
             return self.add(Link::Fault, &format!("{text} ({})", own.id), own.at);
         }
-        let involved = run.faults.iter().rev().filter(|fault| {
-            let is_concurrent = fault.healed.is_none_or(|healed| healed > own.at);
-            fault.fault.id == own.id
-                || is_concurrent && fault.activated.is_some() && !story.occasion.is_repair
-        });
-        let ids: Vec<_> = involved.take(FAULTS_MAX).map(|fault| fault.fault.id).collect();
+        let ids = involved(run, story);
         if let Some((at, text)) = fault_descriptions::sequence(run.session, &ids, run.now) {
             self.add(Link::Fault, &text, at);
         }
@@ -248,6 +243,20 @@ impl Recap {
     }
 }
 
+/// Lists the story's fault and those that have acted beside it. A repair has only its
+/// own as long as another goes on, because its page then leaves the harm out.
+fn involved(run: &Assessment<'_>, story: &Walkthrough) -> Vec<FaultId> {
+    let own = &story.occasion.fault;
+    let is_alone = story.occasion.is_repair && run.other_fault().is_some();
+    let others = run.faults.iter().rev().filter(|fault| {
+        let is_concurrent = fault.healed.is_none_or(|healed| healed > own.at);
+        fault.fault.id != own.id && is_concurrent && fault.activated.is_some() && !is_alone
+    });
+    let mut ids: Vec<FaultId> = others.take(FAULTS_MAX - 1).map(|fault| fault.fault.id).collect();
+    ids.push(own.id);
+    ids
+}
+
 /// Returns whether a step says by itself what has gone wrong.
 const fn states_finding(fact: &Fact) -> bool {
     use Fact as F;
@@ -272,6 +281,9 @@ fn question(
 ) -> Option<String> {
     let fault = story.occasion.fault.id;
     Some(match (last, outcome) {
+        _ if story.occasion.is_repair && involved(run, story).len() > 1 => {
+            "What have the faults done, and what has healing done?".to_owned()
+        }
         _ if story.occasion.is_repair => {
             format!("What has {fault} done, and what has healing done?")
         }

@@ -17,7 +17,7 @@ use crate::lab::scenario::{Characteristics, QuorumRule, ServiceGraph, TimeoutRea
 use crate::lab::text::service_explanations::Edge;
 use crate::lab::text::values::ValueNames;
 use crate::oracles::client_harm::Harm;
-use crate::sim::{Awaited, DecisionKind};
+use crate::sim::DecisionKind;
 
 use crate::oracles::finding::format_count;
 use crate::oracles::{Finding, Severity, Subject, display_names};
@@ -367,9 +367,6 @@ impl Narrator {
             }
             (ConditionKind::BadRead { .. }, ..) if protocol.has_views && !self.trusts_one_reply => {
                 "A client accepts any f + 1 matching replies".to_owned()
-            }
-            (ConditionKind::Decided { kind: DecisionKind::TimesOut(Awaited::Ack, _), .. }, ..) => {
-                "A failed probe raises a suspicion, which the members pass on".to_owned()
             }
             (ConditionKind::Decided { kind: DecisionKind::DropsRumour(_), .. }, ..) => {
                 "Anti-entropy, which would repair the gap, is off".to_owned()

@@ -323,20 +323,20 @@ pub(super) static TABLE: &[Wording] = &[
         &false_suspicion::KIND,
         "{who} falsely suspects {other}",
         "Why {does} {who} suspect {other}?",
-        "{who} suspects {other}, which has not crashed",
+        "{who} suspects {other}, which is alive",
     )
     .with_label("{name} of {other}"),
     row(
         &eventual_accuracy::KIND,
         "{text}",
         "Why {does} {who} suspect {other}?",
-        "{who} suspects {other}, which has not crashed",
+        "{who} suspects {other}, which is alive",
     ),
     row(
         &membership_accuracy::KIND,
         "{who} was declared dead while it was running",
         "Why was a live node declared dead?",
-        "{who} is declared dead, but has not crashed",
+        "{who} is declared dead, but is alive",
     ),
     row(
         &membership_completeness::KIND,

@@ -92,18 +92,28 @@ fn retry_after(trace: &Trace<'_>, request: &Request<'_>, record: &Record) -> Opt
     Some(retry(trace, *attempt))
 }
 
+/// Returns the first timeout of a node in a request's topic, from a record to the request's end.
+fn timeout_after(trace: &Trace<'_>, first: &KeyEvent, request: &Request<'_>) -> Option<KeyEvent> {
+    let start = trace.session.record(first.record())?;
+    let mut decisions = trace.all().after(start).up_to(request.end?).decisions();
+    let (record, decision) = decisions.find(|(record, decision)| {
+        matches!(decision, D::TimesOut(..)) && trace.topic(record) == first.topic
+    })?;
+    trace.event(record, Fact::Decision(decision))
+}
+
 /// Tells what becomes of a request after its `first` event: a node's timeout, a retry, and its end.
 fn course(trace: &Trace<'_>, first: KeyEvent, request: &Request<'_>) -> Events {
     let start = trace.session.record(first.record())?;
-    let mut decisions = trace.all().after(start).up_to(request.end?).decisions();
-    let timeout = decisions.find(|(record, decision)| {
-        matches!(decision, D::TimesOut(..)) && trace.topic(record) == first.topic
-    });
-    let mut events = vec![first, ending(trace, request)?];
-    if let Some((record, decision)) = timeout {
-        events.extend(trace.event(record, Fact::Decision(decision)));
+    let timeout = timeout_after(trace, &first, request);
+    let end = ending(trace, request)?;
+    // A retry has no part in an abort.
+    let is_aborted = timeout.is_some() && matches!(end.fact, Fact::Rejected);
+    let mut events = vec![first, end];
+    events.extend(timeout);
+    if !is_aborted {
+        events.extend(retry_after(trace, request, start));
     }
-    events.extend(retry_after(trace, request, start));
     events.order_by_key(KeyEvent::record);
     Some(events)
 }
@@ -111,7 +121,18 @@ fn course(trace: &Trace<'_>, first: KeyEvent, request: &Request<'_>) -> Events {
 /// The fault hits a message of a request, which then fails, is late, or succeeds all the same.
 pub(super) fn hit_request(trace: &Trace<'_>) -> Events {
     let (hit, request) = worst(trace)?;
-    course(trace, hit.event(trace), request)
+    let mut first = hit.event(trace);
+    // A node times out on what another node does not send, whatever became of the client's attempts.
+    if !hit.message.is_between_nodes()
+        && let Some(timeout) = timeout_after(trace, &first, request)
+    {
+        let mut earlier =
+            hits::all(trace).take_while(|other| other.message.record.id < timeout.record());
+        let between = earlier
+            .find(|other| other.message.is_between_nodes() && other.topic(trace) == first.topic);
+        first = between?.event(trace);
+    }
+    course(trace, first, request)
 }
 
 /// A write waits for a slow or stalled disk.

@@ -11,6 +11,7 @@ use crate::lab::walkthrough::fact::Harm;
 use crate::lab::walkthrough::trace::{Message, Trace};
 use crate::lab::walkthrough::{Fact, KeyEvent};
 use crate::oracles::Finding;
+use crate::protocols::message_facts::Purpose;
 use crate::sim::{
     Address, DecisionKind as D, DropReason, EventId, EventKind, ProtocolEvent as P, Record,
 };
@@ -100,9 +101,17 @@ pub(super) fn before(trace: &Trace<'_>, reaction: &KeyEvent) -> Option<KeyEvent>
         arrivals.rfind(|message| message.to == reaction.who && trace.is_target(message.from));
     let silent_since = heard.map_or(armed, |message| message.record.id.min(armed));
     let is_awaited = |hit: &Hit<'_>| {
-        let Message { record, to, .. } = hit.message;
-        // A message about an earlier height or view is not what the node is waiting for.
-        if matches!(reaction.topic, Topic::Instance(..)) && hit.topic(trace) != reaction.topic {
+        let Message { record, from, to, .. } = hit.message;
+        // A node does not wait for news of an earlier height or view, nor for another's timeout.
+        if matches!(reaction.topic, Topic::Instance(..))
+            && (hit.topic(trace) != reaction.topic
+                || hit.message.facts().purpose == Purpose::Recovery)
+        {
+            return false;
+        }
+        if let Fact::Suspects { member, .. } = reaction.fact
+            && ![from, to].contains(&member)
+        {
             return false;
         }
         if to == reaction.who {

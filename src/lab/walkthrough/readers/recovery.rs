@@ -38,7 +38,12 @@ pub(in crate::lab::walkthrough) fn after_repair(trace: &Trace<'_>, healed: Event
     // The former leader has the most to give up.
     nodes.order_by_key(|node| Some(*node) != replaced);
     nodes.into_iter().take(CANDIDATES_MAX).find_map(|node| {
-        Return { trace, node, how: comeback(trace, node, start.at), start }.events()
+        let how = comeback(trace, node, start.at);
+        // A node that was there all along may be recovering from another fault.
+        if how == Comeback::Repair && trace.has_rival {
+            return None;
+        }
+        Return { trace, node, how, start }.events()
     })
 }
 

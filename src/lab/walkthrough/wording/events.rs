@@ -350,6 +350,9 @@ fn statement(session: &Session, event: &KeyEvent) -> String {
             "phi passes the threshold {} after the crash: {who} suspects {member}",
             format_rounded(*after)
         ),
+        F::AllSuspect { member, nodes: 2 } => {
+            format!("both running peers suspect {member}, each by its own phi")
+        }
         F::AllSuspect { member, nodes } => {
             format!("all {nodes} running peers suspect {member}, each by its own phi")
         }

@@ -22,19 +22,31 @@ struct Plain {
     broken: &'static str,
 }
 
-static AGREEMENT: Plain = Plain {
-    kinds: &[&state_machine_safety::KIND, &agreement::KIND],
-    kept: "no two nodes disagree on a write",
-    broken: "two nodes disagreed on a write",
-};
+/// No guarantee is about a node that lies.
+static OF_HONEST_NODES: [Plain; 3] = [
+    Plain {
+        kinds: &[&state_machine_safety::KIND, &agreement::KIND],
+        kept: "no two honest nodes disagree",
+        broken: "two honest nodes disagreed",
+    },
+    Plain {
+        kinds: &[&membership_accuracy::KIND],
+        kept: "no live, honest node is declared dead",
+        broken: "a live node was declared dead",
+    },
+    Plain {
+        kinds: &[&eventual_accuracy::KIND],
+        kept: "no live, honest node is suspected",
+        broken: "running nodes are suspected again and again",
+    },
+];
 
-static HONEST_AGREEMENT: Plain = Plain {
-    kinds: AGREEMENT.kinds,
-    kept: "no two honest nodes disagree",
-    broken: "two honest nodes disagreed",
-};
-
-static OTHERS: [Plain; 11] = [
+static OF_ALL_NODES: [Plain; 12] = [
+    Plain {
+        kinds: &[&state_machine_safety::KIND, &agreement::KIND],
+        kept: "no two nodes disagree on a write",
+        broken: "two nodes disagreed on a write",
+    },
     Plain {
         kinds: &[&generals_ic2::KIND],
         kept: "every loyal order is obeyed",
@@ -93,8 +105,8 @@ static OTHERS: [Plain; 11] = [
 ];
 
 fn plain(verdict: Verdict<'_>) -> Option<&'static Plain> {
-    let agreement = if verdict.has_liar { &HONEST_AGREEMENT } else { &AGREEMENT };
-    let mut all = OTHERS.iter().chain([agreement]);
+    let preferred: &[Plain] = if verdict.has_liar { &OF_HONEST_NODES } else { &[] };
+    let mut all = preferred.iter().chain(&OF_ALL_NODES);
     all.find(|plain| plain.kinds.iter().any(|kind| kind.property == verdict.guarantee))
 }
 

@@ -300,11 +300,12 @@ fn reaction(summary: &RunSummary<'_>) -> String {
     }
     let hits_leader = run.cluster.leaders.first().is_some_and(|it| fault.targets.contains(&it.0));
     let is_silent = matches!(fault.effect, FaultEffect::Paused | FaultEffect::LostBothWays);
-    // The others may already have reacted to an earlier fault on the same node.
-    let is_known = run.faults.iter().any(|other| {
-        other.noticed_by_node().is_some()
-            && other.targets.iter().any(|it| fault.targets.contains(it))
-    });
+    // The others may have elected a new leader, or reacted to an earlier fault on the same node.
+    let is_known = fault.failover.is_some()
+        || run.faults.iter().any(|other| {
+            other.noticed_by_node().is_some()
+                && other.targets.iter().any(|it| fault.targets.contains(it))
+        });
     sentences::noticed(run)
         .or_else(|| {
             next_timeout(summary).filter(|_| hits_leader && is_silent && !summary.is_playing)

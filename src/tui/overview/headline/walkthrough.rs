@@ -145,6 +145,10 @@ const fn is_vague(state: State<'_>) -> bool {
 /// Words the occasion itself, which comes before the first event.
 fn opening(summary: &RunSummary<'_>, walkthrough: &Walkthrough) -> String {
     if walkthrough.occasion.is_repair {
+        let faults = summary.assessment.faults.iter();
+        if faults.filter(|fault| walkthrough.occasion.has_ended(fault)).count() > 1 {
+            return "The faults have ended.".to_owned();
+        }
         let class = faults::class(&walkthrough.occasion.fault.spec).title();
         return format!("The {class} fault has ended.");
     }

@@ -2,7 +2,7 @@
 
 use super::super::{Run, Tally};
 use super::SMALL;
-use crate::lab::assessment::Assessment;
+use crate::lab::assessment::{Assessment, ErrorKind};
 use crate::lab::walkthrough::{Fact, Link};
 use crate::share::share;
 use crate::sim::{DecisionKind, ProcessState};
@@ -121,6 +121,79 @@ fn a_leak_that_slows_nothing_down_is_only_a_crash() {
     run.advance(15_000);
     let text = run.screen(SMALL);
     assert!(text.contains("Node down") && !text.contains("Slow processing"), "{text}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_node_that_a_leak_has_crashed_is_no_longer_slow() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("steady", 1, &mut tally);
+    run.press("5m");
+    run.advance(12_000);
+    let session = run.lab().session();
+    let (crash, ..) = session.lives().find(|life| life.2 == ProcessState::Down).expect("a crash");
+    let lanes = Assessment::of(session).error_lanes();
+    let slow = lanes.iter().find(|lane| matches!(lane.what.kind, ErrorKind::Direct(..)));
+    assert_eq!(slow.expect("it was slow").bars[0].end, crash);
+    let down = lanes.iter().find(|lane| matches!(lane.what.kind, ErrorKind::Outage(_)));
+    assert_eq!(down.expect("it is down").bars[0].start, crash);
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_abort_is_not_told_as_the_result_of_a_client_s_lost_attempt() {
+    let mut tally = Tally::default();
+    let mut aborts = 0;
+    for seed in 1..=6 {
+        let mut run = Run::open("three-phase-commit-steady", seed, &mut tally);
+        run.aim_at(2);
+        let story = run.story_of("1");
+        if let [Fact::Hit { from, to, .. }, Fact::Decision(_), Fact::Rejected] = story.facts[..] {
+            assert!(from.is_node() && to.is_node(), "{story:#?}");
+            aborts += 1;
+        }
+    }
+    assert!(aborts > 3);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_suspicion_follows_from_the_heartbeat_of_the_suspect() {
+    let mut tally = Tally::default();
+    for seed in 1..=4 {
+        let mut run = Run::open("phi-accrual-steady", seed, &mut tally);
+        run.aim_at(4);
+        let story = run.story_of("8s");
+        let [Fact::Hit { from, .. }, Fact::Suspects { member, .. }] = story.facts[..] else {
+            panic!("{story:#?}");
+        };
+        assert_eq!(from, member);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_verdict_does_not_deny_that_a_liar_is_suspected() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("phi-accrual-steady", 1, &mut tally);
+    run.aim_at(5);
+    let story = run.story_of("6w");
+    story.assert_tells(|fact| matches!(fact, Fact::Suspects { .. }));
+    assert!(story.verdict.contains("honest"), "{story:#?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_harm_of_two_faults_is_not_laid_on_the_one_whose_repair_is_told() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("pbft-steady", 1, &mut tally);
+    for node in [2, 4] {
+        run.aim_at(node);
+        run.story_of("1");
+    }
+    run.story_of("00");
+    let page = run.ask_why();
+    assert!(page.contains("(F1)") && page.contains("(F2)"), "{page}");
 }
 
 #[test]

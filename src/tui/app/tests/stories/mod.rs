@@ -81,6 +81,11 @@ impl Run<'_> {
             {
                 story.flaws.push("a success beneath a failure".to_owned());
             }
+            if summary.assessment.cluster.leaders.is_empty()
+                && topic::told(summary).is_some_and(|told| told.contains("became leader"))
+            {
+                story.flaws.push("a new leader in a cluster without one".to_owned());
+            }
             let Some(narration) = summary.narration else { return };
             let walkthrough = &narration.walkthrough;
             if narration.stage == Stage::Events(story.steps.len() + 1) {

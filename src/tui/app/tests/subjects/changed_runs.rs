@@ -8,7 +8,7 @@ use crate::faults::{FaultSpec, Target};
 use crate::lab::session::same_targets::for_rerun;
 use crate::lab::{Change, ComparisonRun, RunCommand, Seek, Session};
 use crate::share::share;
-use crate::sim::{Address, FaultId, Instant, ProcessState};
+use crate::sim::{Address, Domain, FaultId, Instant, ProcessState};
 use crate::tui::app::ends;
 use crate::tui::input::Code;
 use crate::tui::lab::comparison_menu::Group;
@@ -136,6 +136,25 @@ fn a_failed_zone_stays_the_same_zone() {
         let spread = Vec::from_iter(is_larger.then_some("with nodes spread over three zones"));
         assert_eq!(defences, spread, "seed {seed}");
     }
+}
+
+#[test]
+fn a_rack_is_kept_when_the_node_that_named_it_moves() {
+    let rack = |session: &Session, node: usize| {
+        session.scenario().domain_of(Address::Node(node as u16), Domain::Rack)
+    };
+    let mut tally = Tally::default();
+    let mut run = Run::of_text("zones", &in_two_zones(5, "Packed"), 1, &mut tally);
+    run.select(4);
+    run.press("7r");
+    run.advance(10);
+    let failed = rack(run.lab().session(), 4);
+    run.open_other(Change::Nodes(7));
+    let other = run.other();
+    assert_ne!(rack(&other, 4), failed);
+    let members: Vec<usize> = (1..=7).filter(|node| rack(&other, *node) == failed).collect();
+    assert!(!members.is_empty());
+    assert_eq!(down(&other), members);
 }
 
 #[test]
