@@ -255,6 +255,12 @@ impl HarmLog {
         self.entries.iter().filter(|entry| entry.harm == harm).count() as u64 + late_aborts
     }
 
+    /// Counts the overdue requests that may yet suffer `harm`, and are not counted as doing so.
+    pub(crate) fn undecided(&self, harm: Harm) -> u64 {
+        let open = self.entries.iter().filter(|entry| entry.is_open && entry.harm != harm);
+        self.unfinished + open.count() as u64
+    }
+
     /// Like `count`, without the requests that are still open at the end of the run.
     #[cfg(feature = "terminal")]
     pub fn count_ended(&self, harm: Harm) -> u64 {

@@ -147,6 +147,11 @@ pub(crate) fn format_value_with(value: u64, own_name: &dyn Fn(u64) -> Option<Str
     })
 }
 
+/// Returns whether a value has the form of a client's write, and is neither forged nor corrupted.
+pub(crate) fn could_be_written(value: u64) -> bool {
+    format_forged(value, 0, &|_| None).is_some()
+}
+
 /// Returns the value of a client's write that `format_value` shows as `name`.
 pub(crate) fn parse_value(name: &str) -> Option<u64> {
     let (round, rest) = name.strip_prefix('+').map_or((0, name), |rest| (100, rest));

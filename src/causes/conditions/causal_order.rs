@@ -7,7 +7,7 @@ use super::cluster_state::Impairment;
 use super::condition_kind::{Bottleneck, ConditionKind, ExplainedFailures};
 use super::condition_log::Fact;
 use super::fault_links::troubled_nodes;
-use super::step::Step;
+use super::step::{Share, Step};
 use crate::sim::collections::Sort;
 use crate::sim::{Address, Awaited, CallFailure, DecisionKind};
 
@@ -30,7 +30,7 @@ pub(super) fn arrange(steps: &mut [Step<'_>], group: Group<'_>) {
 
 /// Marks the steps of a cluster that neither held up the harmed requests, nor lead to a step that
 /// did. `steps` are in causal order.
-pub(super) fn mark_asides(steps: &mut [Step<'_>], group: Group<'_>) {
+pub(super) fn mark_asides(steps: &mut [Step<'_>], class: ExplainedFailures, group: Group<'_>) {
     for place in (0..steps.len()).rev() {
         let step = &steps[place];
         let mut later = steps[place + 1..].iter().filter(|later| !later.is_aside);
@@ -38,12 +38,18 @@ pub(super) fn mark_asides(steps: &mut [Step<'_>], group: Group<'_>) {
             _ if step.is_essential || tier(step) > Tier::Cluster || is_in_graph(step, group) => {
                 true
             }
+            // No request waits on an election's result, but a violation may need its winner.
+            ConditionKind::Elected { .. } if class == ExplainedFailures::Safety => true,
             // This is the harm itself, so it would break a chain that goes on with a node's decision.
             ConditionKind::SlowResponses { .. } => !later.any(|later| {
                 let is_decision = matches!(later.main().fact.kind, ConditionKind::Decided { .. });
                 is_decision && tier(later) == Tier::Cluster
             }),
-            _ => step.is_on_path || step.is_met || later.any(|later| causes(step, later, group)),
+            _ => {
+                step.is_on_path
+                    || step.share == Share::Many
+                    || later.any(|later| causes(step, later, group))
+            }
         };
         steps[place].is_aside = !is_linked;
     }
@@ -78,7 +84,7 @@ fn is_in_graph(step: &Step<'_>, group: Group<'_>) -> bool {
     step.nodes().into_iter().chain(step.peers()).any(|node| group(node).is_some())
 }
 
-/// Returns whether `cause` is the trouble of a node, and `effect` is what comes of it at that node or
+/// Returns whether `cause` is the trouble of a node, and `effect` is its result at that node or
 /// at a peer. The effect must not be over by the time that the trouble begins.
 fn underlies(cause: &Step<'_>, effect: &Step<'_>) -> bool {
     use ConditionKind as K;

@@ -1,10 +1,10 @@
-//! Chooses the few steps of an explanation from all that are relevant, and puts them in order.
+//! Chooses the few steps of an explanation from all that are relevant.
 //!
 //! The steps should form a path from the faults to the failure. So the essential ones come first: a
 //! step for each fault, the one that held up the harmed requests, and the numbers of an overload.
 //! Importance only decides what fills the remaining room.
 
-use super::causal_order::{self, Group, is_premise, spreads_to};
+use super::causal_order::{Group, is_premise, spreads_to};
 use super::cluster_state::Impairment;
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::Fact;
@@ -131,8 +131,6 @@ pub(super) fn choose<'a>(
             chosen.push(step);
         }
     }
-    causal_order::arrange(&mut chosen, group);
-    causal_order::mark_asides(&mut chosen, group);
     chosen
 }
 

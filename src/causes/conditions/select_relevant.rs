@@ -11,8 +11,8 @@ use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
 use super::condition_log::{Condition, ConditionLog, Fact, Support, request_key};
 use super::ending::end_of_wait;
 use super::exposure::{self, Exposure, Harmed, Period, Reach};
-use super::step::Step;
-use super::{Focus, choose_steps, fault_links, violation};
+use super::step::{Share, Step};
+use super::{Focus, causal_order, choose_steps, fault_links, violation};
 use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{
     Address, DecisionKind, DropReason, EventId, FaultId, FaultPrimitive, Instant, Span,
@@ -128,7 +128,10 @@ pub(crate) fn explanation_steps<'a>(
     }
     all.order_by_key(|step| failure.rank(step));
     let faults: Vec<_> = failure.causes.into_iter().flat_map(|it| it.0).copied().collect();
-    choose_steps::choose(outcomes, all, &faults, group)
+    let mut steps = choose_steps::choose(outcomes, all, &faults, group);
+    causal_order::arrange(&mut steps, group);
+    causal_order::mark_asides(&mut steps, failure.class, group);
+    steps
 }
 
 /// Extra load harms no request while there is capacity for it. Its size is still worth knowing.
@@ -157,7 +160,7 @@ fn drop_stray_unread_messages(steps: &mut Vec<Step<'_>>) {
 /// rotation.
 fn drop_stray_monitor_reports(steps: &mut Vec<Step<'_>>) {
     let in_rotation = steps.iter().filter(|step| {
-        matches!(step.main().fact.kind, ConditionKind::InRotation(..)) && !step.is_marginal
+        matches!(step.main().fact.kind, ConditionKind::InRotation(..)) && !step.is_marginal()
     });
     let nodes: BTreeSet<Address> = in_rotation.flat_map(Step::nodes).collect();
     steps.retain(|step| {
@@ -348,9 +351,6 @@ impl Failure<'_> {
         let (reach, kind) = (exposure::reach(main, self.is_partial), &main.fact.kind);
         if reach == Reach::Nothing {
             limit = Importance::Supporting;
-            // No request waits on an election's result, but a violation may need its winner.
-            step.is_met = self.class == ExplainedFailures::Safety
-                && matches!(kind, ConditionKind::Elected { .. });
         } else if self.harmed.is_empty() {
             step.is_on_path = step.importance < Importance::Minor;
             if self.class != ExplainedFailures::Liveness {
@@ -371,17 +371,16 @@ impl Failure<'_> {
             limit = if step.faults.is_empty() { Importance::Supporting } else { limit };
         } else if let Some(percent) = exposure.percent(&step.conditions) {
             step.is_on_path = percent >= ON_PATH_PERCENT;
-            step.is_marginal = percent < MARGINAL_PERCENT;
-            step.is_met = !step.is_marginal;
+            step.share = if percent < MARGINAL_PERCENT { Share::Few } else { Share::Many };
             // A short step may have set off the outage, unless that was already under way, or the
             // step concerns only its own requests.
             let is_late = self.harmed[self.harmed.len() / 4].period.1 < step.first().began();
             let is_single = matches!(kind, ConditionKind::Decided { .. }) && step.count() == 1;
-            if step.is_marginal && (is_late || reach == Reach::Named)
+            if step.is_marginal() && (is_late || reach == Reach::Named)
                 || is_late && is_single && !step.is_on_path
             {
                 limit = Importance::Supporting;
-            } else if step.is_marginal && !step.is_capacity() || is_single {
+            } else if step.is_marginal() && !step.is_capacity() || is_single {
                 limit = Importance::Key;
             }
         } else if kind.is_common_side_effect() {
@@ -418,7 +417,7 @@ impl Failure<'_> {
         let is_state = step.main().state().is_some();
         (
             *importance,
-            step.is_marginal,
+            step.is_marginal(),
             !self.requires(step.main()),
             restates_fault,
             weight == 0,

@@ -8,6 +8,14 @@ use super::request_fates::Fate;
 use super::throughput::Rates;
 use crate::sim::{Address, CallFailure, EventId, FaultId, Instant};
 
+/// How many of the harmed requests passed through a step, or waited on it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Share {
+    Unknown,
+    Few,
+    Many,
+}
+
 /// Conditions of one kind that are reported together.
 #[derive(Debug)]
 pub(crate) struct Step<'a> {
@@ -23,10 +31,7 @@ pub(crate) struct Step<'a> {
     /// Whether most of the harmed requests passed through the step or waited on it. For a
     /// violation, whether it is more than a reaction, and not about another request.
     pub is_on_path: bool,
-    /// Whether few of the harmed requests did.
-    pub is_marginal: bool,
-    /// Whether more than a few of them are known to have done so, or a violation involves it.
-    pub is_met: bool,
+    pub share: Share,
     /// Whether the path from the faults to the failure would be broken without the step.
     pub is_essential: bool,
     /// Whether it came with the faults, but nothing shows that it led to the failure.
@@ -44,8 +49,7 @@ impl<'a> Step<'a> {
             weight: 0,
             faults: BTreeSet::new(),
             is_on_path: false,
-            is_marginal: false,
-            is_met: false,
+            share: Share::Unknown,
             is_essential: false,
             is_aside: false,
             link: None,
@@ -54,6 +58,10 @@ impl<'a> Step<'a> {
 
     pub fn main(&self) -> &'a Condition {
         self.conditions[0]
+    }
+
+    pub fn is_marginal(&self) -> bool {
+        self.share == Share::Few
     }
 
     pub fn is_capacity(&self) -> bool {
@@ -84,7 +92,7 @@ impl<'a> Step<'a> {
             K::Attempts(fates) => matches!(fates[0].0, Fate::Shed | Fate::Failed(Overloaded)),
             _ => false,
         };
-        is_shortage && !self.is_marginal
+        is_shortage && !self.is_marginal()
     }
 
     pub fn is_rate(&self) -> bool {

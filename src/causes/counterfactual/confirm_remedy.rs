@@ -129,7 +129,7 @@ impl Comparison<'_> {
             self.harm_amounts(harm).filter(|(before, after)| after < before).count() as u64;
         // If more requests are still pending at the end of the run with the change than without it,
         // count the extra ones as harmed. The change has only postponed their failure.
-        let unfinished = |runs: &[HarmLog]| runs.iter().map(|run| run.unfinished).sum::<u64>();
+        let unfinished = |runs: &[HarmLog]| runs.iter().map(|run| run.undecided(harm)).sum::<u64>();
         let postponed = unfinished(self.after).saturating_sub(unfinished(self.before));
         let after = after + if harm.is_per_request() { postponed } else { 0 };
         let is_confirmed = self.before.len() == self.after.len()

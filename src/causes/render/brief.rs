@@ -304,6 +304,14 @@ impl<'a> BriefWriter<'a> {
         self.defer_to_capacity(outlasts_fault);
     }
 
+    /// A commit or an abort is an error only if it contradicts another.
+    fn excuse_outcomes(&mut self, finding: &Finding) {
+        for error in &mut self.errors {
+            let is_outcome = matches!(error.fact.kind, ConditionKind::TransactionOutcome { .. });
+            error.line.is_reaction |= is_outcome && !finding.is_safety();
+        }
+    }
+
     /// A flip in memory or on disk only repeats its fault. It gives way to a step that shows the
     /// damage, and is never the deciding one.
     fn defer_flips(&mut self) {
@@ -529,11 +537,7 @@ impl<'a> BriefWriter<'a> {
         let is_attempts = |kind: &ConditionKind| matches!(kind, ConditionKind::Attempts(_));
         self.errors.retain(|it| !is_of_aborts || it.is_essential || !is_attempts(&it.fact.kind));
         self.prefer_telling_steps(aftermath.is_some());
-        for error in &mut self.errors {
-            // A commit or an abort is wrong only if it contradicts another.
-            let is_outcome = matches!(error.fact.kind, ConditionKind::TransactionOutcome { .. });
-            error.line.is_reaction |= is_outcome && !finding.is_safety();
-        }
+        self.excuse_outcomes(finding);
 
         self.add_sharing(&ids, size.map(|it| it.0));
         // The sentence of a scripted fault already says which message or node it acts on.

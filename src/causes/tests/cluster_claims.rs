@@ -232,9 +232,18 @@ impl Claim<'_> {
         let has_led = || self.trace.roles(self.peer, self.record.id).any(|it| it.0 == role);
         self.note_by(self.node) == Some(&ProtocolEvent::Role { role, epoch })
             && (self.peer == Address::Node(0) || has_led())
-            && voters
-                .iter()
-                .all(|voter| self.trace.notes(*voter, self.record.id).any(|it| *it.1 == vote))
+            && voters.iter().all(|voter| {
+                let votes = self.trace.notes(*voter, self.record.id).filter(|it| *it.1 == vote);
+                let Some(cast) = votes.map(|(record, _)| record.id).min() else { return false };
+                *voter == self.node || self.has_heard_since(*voter, cast)
+            })
+    }
+
+    fn has_heard_since(&self, sender: Address, since: EventId) -> bool {
+        self.trace.between(since..self.record.id).iter().any(|record| {
+            record.who == Some(self.node)
+                && matches!(record.what, EventKind::Delivered { from, .. } if from == sender)
+        })
     }
 
     pub fn serves_when_deposed(&self, role: (Role, u64), successor_epoch: u64) -> bool {

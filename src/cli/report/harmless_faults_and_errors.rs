@@ -99,7 +99,16 @@ impl ReportContext<'_> {
             text = format!("{text}; contained by {by}");
         }
         if !self.run.violations.is_empty() {
-            let errors = self.errors_absent_without(fault.id());
+            // The analysis clears a fault that is needed with this seed alone.
+            let violations = self.absent_without(fault.id(), Finding::is_safety);
+            if !violations.is_empty() {
+                let violations = join_with_and(&violations, "or");
+                let text =
+                    format!("{text}; with this seed, a rerun without it has no {violations}");
+                return Note::new("contributed", text);
+            }
+            let errors =
+                self.absent_without(fault.id(), |first| first.grade == Severity::Deviation);
             if errors.is_empty() {
                 return Note::new("not a cause", text);
             }
@@ -117,12 +126,12 @@ impl ReportContext<'_> {
         Note::new(label, text)
     }
 
-    /// Names the internal errors of the run that a rerun without `fault` does not have.
-    fn errors_absent_without(&self, fault: FaultId) -> Vec<String> {
-        let errors =
-            self.run.verdicts.iter().filter(|verdict| verdict.grade == Severity::Deviation);
+    /// Names the wanted findings of the run that a rerun without `fault` does not have.
+    fn absent_without(&self, fault: FaultId, is_wanted: fn(&Finding) -> bool) -> Vec<String> {
+        let raised = self.run.verdicts.iter().filter(|verdict| verdict.count > 0);
+        let found = raised.filter_map(|verdict| verdict.first.as_ref());
         let mut absent: BTreeSet<&str> =
-            errors.filter(|verdict| verdict.count > 0).map(|verdict| verdict.property).collect();
+            found.filter(|first| is_wanted(first)).map(|first| first.property).collect();
         let inputs = pin_fault_targets::without(&pinned(self.session), |other| other == fault);
         let mut rerun = self.session.trial(inputs, TraceLevel::Milestones);
         rerun.run(self.run.end, |_, signals| {

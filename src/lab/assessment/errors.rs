@@ -253,7 +253,7 @@ fn lost_state<'a>(
         FaultSpec::CrashRecovery { disk, .. } => disk == CrashDurability::Wiped,
         _ => false,
     };
-    if !is_wiped {
+    if !is_wiped || !run.session.facts().uses_disk {
         return None;
     }
     let evidence = Evidence::of_activation(fault)?;

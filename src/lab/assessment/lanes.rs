@@ -104,7 +104,7 @@ impl<'a> Assessment<'a> {
         lanes.extend(self.backlog_lane());
         lanes.extend(self.faults.iter().rev().filter_map(|fault| self.direct_lane(fault)));
         lanes.extend(self.faults.iter().filter_map(|fault| self.copies_lane(fault)));
-        lanes.extend(self.faults.iter().filter_map(|fault| self.leak_lane(fault)));
+        lanes.extend(self.faults.iter().filter_map(Self::leak_lane));
         lanes.extend(self.current.errors.iter().map(|error| self.present_lane(error)));
         if let Some(unprovoked) = self.unprovoked_lane() {
             // A slow first election, for example, has an error of its own.
@@ -213,7 +213,7 @@ impl<'a> Assessment<'a> {
     }
 
     /// Returns the lane of the slow phase of a leak, once the crash has ended it.
-    fn leak_lane(&self, fault: &AssessedFault) -> Option<Lane<Error<'a>>> {
+    fn leak_lane(fault: &AssessedFault) -> Option<Lane<Error<'a>>> {
         let end = fault.exhausted?;
         if fault.effect == FaultEffect::NodesDown {
             return None;

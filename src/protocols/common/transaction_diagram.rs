@@ -74,13 +74,14 @@ impl Transactions<'_> {
             ) => Some(transaction),
             _ => None,
         });
-        prepared.chain(noted).find(|it| topic == (*it).into()).or_else(|| {
-            matches!(moment.request()?.1, Op::Write { .. }).then_some(CallId {
-                client,
-                serial,
-                attempt: 1,
-            })
-        })
+        if let Some(recent) = prepared.chain(noted).find(|it| topic == (*it).into()) {
+            return Some(recent);
+        }
+        // The nodes remember an outcome for longer than the trace counts as recent.
+        let first = CallId { client, serial, attempt: 1 };
+        let ended = moment.all().filter_map(|node| self.outcomes(node).last_attempt(first)).max();
+        let is_write = matches!(moment.request(), Some((_, Op::Write { .. })));
+        is_write.then_some(ended.unwrap_or(first))
     }
 
     /// Chooses the transaction to show: a recent one with two outcomes, one that is in doubt, or

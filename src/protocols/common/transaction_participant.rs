@@ -173,6 +173,14 @@ impl Outcomes {
         }
     }
 
+    /// Returns the last attempt of a transaction's request whose outcome is among the recent ones.
+    pub(crate) fn last_attempt(&self, transaction: CallId) -> Option<CallId> {
+        let retained = &self.clients.get(&transaction.series())?.retained;
+        let ((_, attempt), _) =
+            retained.iter().filter(|((serial, _), _)| *serial == transaction.serial).last()?;
+        Some(CallId { attempt: *attempt, ..transaction })
+    }
+
     /// Returns whether a transaction's outcome is among the recent ones.
     pub(crate) fn contains(&self, transaction: CallId) -> bool {
         matches!(self.of(transaction), KnownOutcome::Committed | KnownOutcome::Aborted)

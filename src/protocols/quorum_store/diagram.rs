@@ -4,6 +4,7 @@ use super::QuorumStore;
 use super::message::{KEPT, PUT, TELL};
 use crate::protocols::common::diagram::{Body, Cell, Column, Diagram, Moment, Tone, names};
 use crate::protocols::facts::is;
+use crate::sim::event_and_timer_text::could_be_written;
 use crate::sim::{Address, EventId, EventKind, MessageKind, Op, Outcome, Record};
 
 /// The most causes between a response and its request: two round trips, each with some waiting.
@@ -118,6 +119,10 @@ fn history(moment: &Moment<'_>, key: u64, pair: [Option<u64>; 2], latest: Option
     let arrival = |value: Option<u64>| arrival_of(moment, Op::Write { key, value: value? });
     let has_won = found != written && version(written).is_some_and(|it| version(found) > Some(it));
     let read = match has_won {
+        // No client has sent a forged value, so it has no age.
+        true if found.is_some_and(|value| !could_be_written(value)) => {
+            format!("{}, which has the higher timestamp", name(found))
+        }
         true if arrival(found) < arrival(written) => {
             format!("the older {}, which has the higher timestamp", name(found))
         }

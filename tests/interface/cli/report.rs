@@ -493,6 +493,49 @@ fn an_overload_that_ends_by_itself_is_not_called_metastable() {
     }
 }
 
+/// Runs a scenario, and returns its full report on one line.
+fn full_report(name: &str, text: &str, seed: u64) -> String {
+    let file = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    std::fs::write(&file, text).expect("the folder is writable");
+    let arguments = ["run", file.to_str().expect("a name"), "--full", "--seed", &seed.to_string()];
+    super::commands::ends(&arguments, 0).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_timeout_that_only_postpones_aborts_is_no_fix() {
+    let text = r#"Scenario(title: "t", protocol: ThreePhaseCommit(), nodes: 5, until: "5s",
+        workload: Register(rate_per_second: 50, keys: 1000),
+        faults: [(id: "crash", at: "2s", fault: CrashStop(node: "n3"))])"#;
+    let report = full_report("postponed.ron", text, 1);
+    assert!(report.contains("aborts") && !report.contains("vote_timeout"), "{report}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_fault_without_which_a_run_is_safe_is_not_cleared() {
+    let scenario = |omission: &str| {
+        format!(
+            r#"Scenario(title: "t", protocol: Generals(), nodes: 5, until: "2s", faults: [{omission}
+            (id: "cut", at: "1140ms", until: "1350ms",
+             fault: Partition(kind: CannotReceive, isolate: "n3"))])"#
+        )
+    };
+    let omission =
+        r#"(id: "loss", at: "1s", until: "1350ms", fault: SendOmission(node: "n5", rate: 0.5)),"#;
+    let mut needed = 0;
+    for seed in 1..=12 {
+        let both = full_report("both.ron", &scenario(omission), seed);
+        if both.starts_with("UNSAFE")
+            && !full_report("one.ron", &scenario(""), seed).starts_with("UNSAFE")
+        {
+            assert!(!both.contains("not a cause F1"), "{both}");
+            needed += 1;
+        }
+    }
+    assert!(needed > 0);
+}
+
 #[test]
 #[ignore = "slow"]
 fn the_readme_shows_a_real_report() {

@@ -24,6 +24,8 @@ const UNNOTICED: ConditionKind = ConditionKind::HeartbeatsArrive { is_temporary:
 pub(super) struct Leadership {
     /// The nodes that consider themselves leader, with their role and epoch.
     leaders: SmallMap<Address, (Role, u64)>,
+    /// The votes on their way, by voter and candidate: the epoch, and the record of the vote.
+    cast: BTreeMap<(Address, Address), (u64, EventId)>,
     /// The votes that each candidate has received in its latest epoch.
     votes: SmallMap<Address, (u64, BTreeSet<Address>)>,
     lost_disk: BTreeSet<Address>,
@@ -85,6 +87,25 @@ impl Leadership {
         self.unchallenged_since = None;
         for fact in std::mem::take(&mut self.unnoticed) {
             log.amend(&fact, ConditionKind::HeartbeatsArrive { is_temporary: true });
+        }
+    }
+
+    fn count_vote(&mut self, voter: Address, candidate: Address, epoch: u64) {
+        let votes = self.votes.entry(candidate).or_default();
+        if votes.0 < epoch {
+            *votes = (epoch, BTreeSet::new());
+        }
+        votes.1.extend((votes.0 == epoch).then_some(voter));
+    }
+
+    /// Counts a vote once its candidate gets a message that the voter has sent since.
+    fn follow_vote(&mut self, record: &Record) {
+        if let (EventKind::Delivered { from, .. }, Some(candidate)) = (&record.what, record.who)
+            && let Some((epoch, voted)) = self.cast.get(&(*from, candidate)).copied()
+            && record.because.first().is_some_and(|sent| sent.id() > voted)
+        {
+            self.cast.remove(&(*from, candidate));
+            self.count_vote(*from, candidate, epoch);
         }
     }
 
@@ -154,6 +175,7 @@ impl Rule for Leadership {
     fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
         let Observation { record, cluster, .. } = *seen;
         self.follow_deposed_response(seen, log);
+        self.follow_vote(record);
         match (&record.what, record.who) {
             (EventKind::Noted(ProtocolEvent::Role { .. }), Some(node)) => {
                 self.take_role(seen, node, log);
@@ -169,11 +191,11 @@ impl Rule for Leadership {
                 if self.lost_disk.contains(&voter) {
                     self.votes_after_loss.insert((*candidate, *epoch, voter));
                 }
-                let votes = self.votes.entry(*candidate).or_default();
-                if votes.0 < *epoch {
-                    *votes = (*epoch, BTreeSet::new());
+                if voter == *candidate {
+                    self.count_vote(voter, *candidate, *epoch);
+                } else {
+                    self.cast.insert((voter, *candidate), (*epoch, record.id));
                 }
-                votes.1.extend((votes.0 == *epoch).then_some(voter));
             }
             (EventKind::Life(_), Some(node))
                 if cluster.impairment(node) == Some(Impairment::Down) =>

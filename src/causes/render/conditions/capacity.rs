@@ -44,7 +44,7 @@ fn describe_handled(seconds: &[Rates]) -> Option<String> {
     let least = handled.clone().min()?;
     let most = handled.max()?;
     let mean = total(seconds, |rates| rates.handled) / seconds.len() as u64;
-    Some(if most * 4 > mean * 5 {
+    Some(if most * 100 > mean * 115 {
         format!("{} to {}", rounded(least), rounded(most))
     } else {
         format!("about {}", rounded(mean))
@@ -106,6 +106,7 @@ mod tests {
             describe_handled(&rates.map(|handled| Rates { arrived: 500, handled }))
         };
         assert_eq!(told([52, 98]).as_deref(), Some("52 to 98"));
+        assert_eq!(told([72, 100]).as_deref(), Some("72 to 100"));
         assert_eq!(told([76, 84]).as_deref(), Some("about 80"));
     }
 

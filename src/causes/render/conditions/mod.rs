@@ -316,7 +316,7 @@ impl Narrator {
         let text = families.find_map(|describe| describe(self, &subjects)).unwrap_or_default();
         // A state that few of the harmed requests met must not read as if it lasted.
         match fact.kind {
-            _ if !step.is_marginal || step.main().state().is_none() => text,
+            _ if !step.is_marginal() || step.main().state().is_none() => text,
             ConditionKind::InRotation(..) | ConditionKind::ReportedInRotation => text,
             _ => format!("for a while, {text}"),
         }

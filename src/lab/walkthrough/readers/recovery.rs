@@ -58,7 +58,7 @@ fn comeback(trace: &Trace<'_>, node: Address, at: Instant) -> Comeback {
     let starts = session.lives().any(|(time, who, _)| who == node && time == at);
     match trace.fault.effect {
         FaultEffect::Paused => Comeback::Resumption,
-        _ if starts && is_wiped => Comeback::EmptyDisk,
+        _ if starts && is_wiped && session.facts().uses_disk => Comeback::EmptyDisk,
         _ if starts => Comeback::Restart,
         _ if trace.fault.is_partition() => Comeback::Reconnection,
         _ => Comeback::Repair,

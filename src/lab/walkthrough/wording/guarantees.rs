@@ -157,7 +157,9 @@ pub(crate) fn verdict(verdict: Verdict<'_>) -> String {
         Outcome::Detected => "detected: the crashed node is suspected, as it should be".to_owned(),
         Outcome::Unnoticed => "not detected yet: no peer suspects the crashed node".to_owned(),
         // SWIM promises only not to declare it dead.
-        Outcome::Mistaken { .. } if verdict.guarantee == membership_accuracy::KIND.property => {
+        Outcome::Mistaken { .. }
+            if verdict.guarantee == membership_accuracy::KIND.property && !verdict.has_liar =>
+        {
             format!("a running node is suspected, but {kept}")
         }
         Outcome::Mistaken { by, of } => {

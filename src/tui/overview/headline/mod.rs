@@ -301,7 +301,8 @@ fn reaction(summary: &RunSummary<'_>) -> String {
     let hits_leader = run.cluster.leaders.first().is_some_and(|it| fault.targets.contains(&it.0));
     let is_silent = matches!(fault.effect, FaultEffect::Paused | FaultEffect::LostBothWays);
     // The others may have elected a new leader, or reacted to an earlier fault on the same node.
-    let is_known = fault.failover.is_some()
+    let is_known = run.state == State::Detected
+        || fault.failover.is_some()
         || run.faults.iter().any(|other| {
             other.noticed_by_node().is_some()
                 && other.targets.iter().any(|it| fault.targets.contains(it))
@@ -311,7 +312,11 @@ fn reaction(summary: &RunSummary<'_>) -> String {
             next_timeout(summary).filter(|_| hits_leader && is_silent && !summary.is_playing)
         })
         .unwrap_or_else(|| {
-            if run.flow.is_some() || is_known { client_impact(run) } else { unnoticed(summary) }
+            if run.flow.is_some() || is_known || fault.targets.len() == run.cluster.desired {
+                client_impact(run)
+            } else {
+                unnoticed(summary)
+            }
         })
 }
 

@@ -37,8 +37,7 @@ pub(super) fn headline(summary: &RunSummary<'_>, usual: &Headline) -> Option<Hea
         "FAILOVER".clone_into(&mut headline.word);
     }
     match *stage {
-        // A lull between two bad requests is no recovery while the fault goes on.
-        Stage::Waiting if matches!(run.state, State::Recovering(_)) && is_going_on(run) => {
+        Stage::Waiting if is_only_degraded(run) => {
             "DEGRADED".clone_into(&mut headline.word);
         }
         Stage::Waiting => {}
@@ -82,8 +81,15 @@ pub(super) fn is_lucky(run: &Assessment<'_>) -> bool {
     run.occasion.is_some() && Verdict::of(run, None).is_some_and(|verdict| verdict.caveat.is_some())
 }
 
-fn is_going_on(run: &Assessment<'_>) -> bool {
-    run.fault().is_some_and(|fault| fault.healed.is_none()) && !is_failed_over(run)
+/// Returns whether the state says too much of a fault that goes on: a lull between two bad requests
+/// is no recovery, and a wait in which no request has failed is no outage.
+fn is_only_degraded(run: &Assessment<'_>) -> bool {
+    let is_going_on = run.active_fault().is_some() && !is_failed_over(run);
+    match run.state {
+        State::Recovering(_) => is_going_on,
+        State::Unavailable(_) => run.current.requests.counts.failed() == 0,
+        _ => false,
+    }
 }
 
 fn is_failed_over(run: &Assessment<'_>) -> bool {

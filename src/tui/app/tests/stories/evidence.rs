@@ -197,6 +197,31 @@ fn the_harm_of_two_faults_is_not_laid_on_the_one_whose_repair_is_told() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_retried_transaction_keeps_its_outcome_in_the_picture() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("three-phase-commit-steady", 347, &mut tally);
+    let now = run.lab().session().clock();
+    run.advance((5_500_000 - now.0) / 1_000);
+    let story = run.story_of("1");
+    story.assert_tells(|fact| matches!(fact, Fact::Unlock { .. }));
+    let text = run.screen(SMALL);
+    assert!(text.contains("aborted") && !text.contains("not voted"), "{text}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_node_without_a_disk_loses_no_disk_state() {
+    let mut tally = Tally::default();
+    let mut run = Run::open("phi-accrual-steady", 1, &mut tally);
+    run.aim_at(4);
+    let story = run.story_of("2w");
+    assert!(!story.steps.concat().contains("disk"), "{story:#?}");
+    let lanes = Assessment::of(run.lab().session()).error_lanes();
+    assert!(!lanes.iter().any(|lane| matches!(lane.what.kind, ErrorKind::LostState(..))));
+}
+
+#[test]
 fn a_class_has_its_maxim_in_its_menu() {
     let mut tally = Tally::default();
     let mut run = Run::open("steady", 1, &mut tally);
