@@ -45,7 +45,9 @@ impl Occasion {
         }
         // A node that returns says most, and the end of a latent fault least.
         let fault = candidates.into_iter().min_by_key(|fault| {
-            let is_latent = session.fault_history(fault.id).activated.is_none();
+            // A flipped bit can act after its repair, but the story must not change halfway.
+            let activated = session.fault_history(fault.id).activated;
+            let is_latent = activated.is_none_or(|(_, began)| began > at);
             (is_latent, FaultEffect::from_fault(&fault.spec).keeps_harming())
         })?;
         Some(Occasion { fault: fault.clone(), at, is_repair })

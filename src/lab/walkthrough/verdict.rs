@@ -237,7 +237,10 @@ fn detection<'a>(run: &Assessment<'_>, fault: &AssessedFault) -> Option<(Outcome
     let is_mistake = |finding: &&Finding| properties::is(finding, &[&false_suspicion::KIND]);
     // The faulty node may suspect all the others, but the point is what they think of it.
     let mistakes = run.session.active_findings().into_iter().filter(is_mistake);
-    let is_of_other = |finding: &&Finding| !matches!(finding.subject, Subject::Pair(_, of) if fault.targets.contains(&of));
+    let is_of_other = |finding: &&Finding| match finding.subject {
+        Subject::Pair(_, of) => !fault.targets.contains(&of),
+        _ => true,
+    };
     if let Some(Subject::Pair(by, of)) = mistakes.min_by_key(is_of_other).map(|own| own.subject) {
         return Some((Outcome::Mistaken { by, of }, &ACCURACY));
     }

@@ -93,6 +93,7 @@ impl Follower {
         if due > self.focus.told && self.sentence_us >= READING_US {
             (self.focus.told, self.sentence_us) = (due, 0);
         }
+        self.focus.is_read = self.sentence_us >= READING_US;
     }
 }
 

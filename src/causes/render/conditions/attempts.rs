@@ -47,11 +47,10 @@ fn outcome_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Str
         ConditionKind::Attempts(fates) => {
             let mut told: Vec<String> = Vec::new();
             for (place, fate) in fates.iter().enumerate() {
-                let is_same_place = place > 0 && fates[place - 1].1 == fate.1;
+                let is_repeat = place > 0
+                    && matches!(&fates[place - 1], (Fate::TimedOut(_), nodes) if *nodes == fate.1);
                 told.push(match fate.0 {
-                    Fate::TimedOut(None) if is_same_place => {
-                        "also get no response in time".to_owned()
-                    }
+                    Fate::TimedOut(None) if is_repeat => "time out too".to_owned(),
                     _ => describe_fate(narrator, fate),
                 });
             }

@@ -65,16 +65,17 @@ pub(super) fn is_of_other_member(summary: &RunSummary<'_>, finding: &Finding) ->
     !finding.is_safety() && matches!(topic, Topic::Member(other) if other != followed)
 }
 
-/// Returns whether a report is a success that would seem to deny what is told above it.
-fn belies_headline(summary: &RunSummary<'_>, report: &Report) -> bool {
-    if let Turn::Leads(role, _) = report.turn
-        && role.is_alone()
-    {
-        let leaders = &summary.assessment.cluster.leaders;
-        return !leaders.iter().any(|(leader, _)| report.who.contains(leader));
-    }
+/// Returns whether a report is of a leader that has been deposed since.
+fn is_deposed(summary: &RunSummary<'_>, report: &Report) -> bool {
+    let leaders = &summary.assessment.cluster.leaders;
+    matches!(report.turn, Turn::Leads(role, _) if role.is_alone())
+        && !leaders.iter().any(|(leader, _)| report.who.contains(leader))
+}
+
+/// Returns whether a turn is a success, which would seem to deny the failure that is told above it.
+fn belies_headline(summary: &RunSummary<'_>, turn: Turn) -> bool {
     let is_success = matches!(
-        report.turn,
+        turn,
         Turn::Returns(Outcome::Read(_) | Outcome::Written) | Turn::Concludes { commits: true }
     );
     // The headline may lag behind the run.
@@ -91,7 +92,12 @@ pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
     let (shot, run) = (summary.shot()?, summary.moment);
     let topic = shot.topic();
     let name = name(summary, topic, shot.op);
-    let report = summary.focus?.report().filter(|report| !belies_headline(summary, report));
+    let focus = summary.focus?;
+    let is_read = focus.is_read || !summary.is_playing;
+    if is_read && focus.report().is_some_and(|report| is_deposed(summary, report)) {
+        return None;
+    }
+    let report = focus.report().filter(|report| !belies_headline(summary, report.turn));
     let Some(Report { turn, who, told_by, .. }) = report else {
         return Some(match shot.timeouts.first().filter(|_| topic == Topic::Election) {
             Some(it) => format!("The {} is running out at {}.", timer_title(it.timer), it.node),

@@ -82,6 +82,7 @@ impl Run<'_> {
                 story.flaws.push("a success beneath a failure".to_owned());
             }
             if summary.assessment.cluster.leaders.is_empty()
+                && summary.focus.is_some_and(|focus| focus.is_read)
                 && topic::told(summary).is_some_and(|told| told.contains("became leader"))
             {
                 story.flaws.push("a new leader in a cluster without one".to_owned());
