@@ -9,12 +9,14 @@
 use super::Lab;
 use super::auto_speed::RecommendedSpeed;
 use crate::lab::FaultStatus;
-use crate::lab::following::{Brief, Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, Topic};
+use crate::lab::following::{
+    Brief, Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, Topic, Turn,
+};
 use crate::oracles::Subject;
 use crate::sim::{Address, Instant, Span};
 
 use crate::tui::overview::focus::{Focus, Stage};
-use crate::tui::overview::headline::Headline;
+use crate::tui::overview::headline::{Headline, topic};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::RunView;
 
@@ -92,8 +94,8 @@ impl Follower {
         let due = reports.filter(|it| it.at <= now).count();
         if due > self.focus.told && self.sentence_us >= READING_US {
             (self.focus.told, self.sentence_us) = (due, 0);
+            self.focus.is_withdrawn = false;
         }
-        self.focus.is_read = self.sentence_us >= READING_US;
     }
 }
 
@@ -172,6 +174,7 @@ impl Lab {
         }
         self.pacing.follower.narrate(self.scene.now, real_us);
         self.keep_diagram();
+        self.withdraw_report();
         if self.pacing.narrator.advance(self.scene.now, real_us) {
             self.pacing.follower.focus.headline = None;
         }
@@ -218,6 +221,19 @@ impl Lab {
             self.pacing.follower.focus.shot = None;
         }
         (self.pacing.follower.next, self.pacing.follower.focus.is_hurrying) = (None, true);
+    }
+
+    /// Drops the news of a leader once it has been read, if the leader is deposed.
+    fn withdraw_report(&mut self) {
+        let follower = &self.pacing.follower;
+        let turn = follower.focus.report().map(|report| report.turn);
+        if matches!(turn, Some(Turn::Leads(..)))
+            && follower.sentence_us >= READING_US
+            && !follower.focus.is_withdrawn
+        {
+            self.pacing.follower.focus.is_withdrawn =
+                self.with_summary(|summary| topic::is_deposed(&summary));
+        }
     }
 
     /// Keeps the diagram of a request or instance, which the nodes may forget at any time.

@@ -23,8 +23,8 @@ pub(crate) struct Focus {
     pub shot: Option<Shot>,
     /// The number of its reports that the headline has come to.
     pub told: usize,
-    /// Whether the last of those has been shown for long enough to be read.
-    pub is_read: bool,
+    /// Whether the last of those has been read, and has stopped being true.
+    pub is_withdrawn: bool,
     /// Its latest diagram, for when the nodes have forgotten the topic.
     pub last_diagram: Option<(Instant, Diagram)>,
     /// The headline that is being read.

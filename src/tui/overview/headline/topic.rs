@@ -8,7 +8,7 @@ use crate::lab::trace_queries::topics;
 use crate::oracles::Finding;
 use crate::sim::event_and_timer_text::{short_serial, timer_title};
 use crate::sim::{Op, Outcome, ProcessState};
-use crate::tui::overview::focus::Narration;
+use crate::tui::overview::focus::{Focus, Narration};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -65,8 +65,9 @@ pub(super) fn is_of_other_member(summary: &RunSummary<'_>, finding: &Finding) ->
     !finding.is_safety() && matches!(topic, Topic::Member(other) if other != followed)
 }
 
-/// Returns whether a report is of a leader that has been deposed since.
-fn is_deposed(summary: &RunSummary<'_>, report: &Report) -> bool {
+/// Returns whether the latest report is of a leader that has been deposed since.
+pub(in crate::tui) fn is_deposed(summary: &RunSummary<'_>) -> bool {
+    let Some(report) = summary.focus.and_then(Focus::report) else { return false };
     let leaders = &summary.assessment.cluster.leaders;
     matches!(report.turn, Turn::Leads(role, _) if role.is_alone())
         && !leaders.iter().any(|(leader, _)| report.who.contains(leader))
@@ -93,8 +94,7 @@ pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
     let topic = shot.topic();
     let name = name(summary, topic, shot.op);
     let focus = summary.focus?;
-    let is_read = focus.is_read || !summary.is_playing;
-    if is_read && focus.report().is_some_and(|report| is_deposed(summary, report)) {
+    if focus.is_withdrawn || !summary.is_playing && is_deposed(summary) {
         return None;
     }
     let report = focus.report().filter(|report| !belies_headline(summary, report.turn));

@@ -18,6 +18,7 @@ use crate::tui::overview::headline::{Headline, topic};
 
 /// A frame takes a tenth of a second.
 const FRAMES_MAX: usize = 150;
+const READING_FRAMES_MAX: usize = 20;
 const SMALL: (u16, u16) = (80, 24);
 
 /// What the user has been told about a fault or a repair.
@@ -28,6 +29,8 @@ struct Story {
     word: String,
     verdict: String,
     remark: String,
+    /// For how many frames a leader has been announced while there is none.
+    outdated_frames: usize,
     /// What is false or missing.
     flaws: Vec<String>,
 }
@@ -81,10 +84,10 @@ impl Run<'_> {
             {
                 story.flaws.push("a success beneath a failure".to_owned());
             }
-            if summary.assessment.cluster.leaders.is_empty()
-                && summary.focus.is_some_and(|focus| focus.is_read)
-                && topic::told(summary).is_some_and(|told| told.contains("became leader"))
-            {
+            let is_outdated = summary.assessment.cluster.leaders.is_empty()
+                && topic::told(summary).is_some_and(|told| told.contains("became leader"));
+            story.outdated_frames = if is_outdated { story.outdated_frames + 1 } else { 0 };
+            if story.outdated_frames == READING_FRAMES_MAX {
                 story.flaws.push("a new leader in a cluster without one".to_owned());
             }
             let Some(narration) = summary.narration else { return };
