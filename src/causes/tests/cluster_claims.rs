@@ -233,7 +233,7 @@ impl Claim<'_> {
         self.note_by(self.node) == Some(&ProtocolEvent::Role { role, epoch })
             && (self.peer == Address::Node(0) || has_led())
             && voters.iter().all(|voter| {
-                let votes = self.trace.notes(*voter, self.record.id).filter(|it| *it.1 == vote);
+                let votes = self.trace.notes(*voter, self.record.id).filter(|note| *note.1 == vote);
                 let Some(cast) = votes.map(|(record, _)| record.id).min() else { return false };
                 *voter == self.node || self.has_heard_since(*voter, cast)
             })

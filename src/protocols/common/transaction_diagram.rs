@@ -74,7 +74,7 @@ impl Transactions<'_> {
             ) => Some(transaction),
             _ => None,
         });
-        if let Some(recent) = prepared.chain(noted).find(|it| topic == (*it).into()) {
+        if let Some(recent) = prepared.chain(noted).find(|call| topic == (*call).into()) {
             return Some(recent);
         }
         // The nodes remember an outcome for longer than the trace counts as recent.
