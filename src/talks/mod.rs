@@ -42,6 +42,7 @@ use crate::lessons::{self, LESSONS};
 
 /// The built-in talks, as (name, file contents) pairs.
 pub const TALKS: &[(&str, &str)] = &[
+    ("taxonomy", include_str!("../../assets/talks/taxonomy.ron")),
     ("silence", include_str!("../../assets/talks/silence.ron")),
     ("assumptions", include_str!("../../assets/talks/assumptions.ron")),
     ("facebook-2021", include_str!("../../assets/talks/facebook-2021.ron")),

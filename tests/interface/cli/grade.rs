@@ -289,7 +289,7 @@ fn no_single_fault_and_no_two_digits_solve_a_builtin_homework() {
         .flat_map(|first| (first..='9').map(move |second| vec![(first, first), (second, second)]));
     let exercises: Vec<_> =
         TALKS.iter().filter_map(|it| talks::find(it.0)?.unwrap().homework).collect();
-    assert_eq!(exercises.len(), 2);
+    assert_eq!(exercises.len(), 3);
     let mut solved = Vec::new();
     for pressed in share(variants.chain(pairs)) {
         let commands: Vec<_> =
@@ -301,7 +301,7 @@ fn no_single_fault_and_no_two_digits_solve_a_builtin_homework() {
     }
     assert_eq!(solved, [""; 0]);
     // This run is on `steady`, on which 0.4.0 set the exercise.
-    assert_eq!(mark(&stale_read(), Some(&exercises[0])).unwrap().lacks, None);
+    assert_eq!(mark(&stale_read(), Some(&exercises[1])).unwrap().lacks, None);
 }
 
 #[test]
