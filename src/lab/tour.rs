@@ -12,6 +12,7 @@ use super::{Change, RunCommand, Scenario, Session, parse, read_scenario};
 use crate::faults::{self, FaultSpec, Target};
 use crate::protocols;
 use crate::sim::{Instant, Span};
+use crate::workloads::MonitorSpec;
 
 /// The time that a cluster gets to start, or to recover, before an experiment.
 const SETTLING: Span = Span::secs(1);
@@ -113,7 +114,7 @@ impl Tour {
     }
 
     pub fn of(session: &Session) -> Option<&'static Tour> {
-        let is_plain = session.custom_protocol().is_none() && !session.has_sentences();
+        let is_plain = session.custom_protocol().is_none() && session.runs_by_itself();
         Tour::find(session.scenario().protocol.entry().name).filter(|_| is_plain)
     }
 
@@ -136,6 +137,10 @@ impl Tour {
             && self.cluster.as_ref().is_some_and(|it| it.protocol == own.protocol)
     }
 
+    pub fn monitors(&self) -> &[MonitorSpec] {
+        self.cluster.as_ref().map_or(&[], |usual| &usual.monitors)
+    }
+
     pub const fn experiments(&self) -> [&Experiment; 2] {
         [&self.within, &self.beyond]
     }
@@ -150,14 +155,35 @@ impl Tour {
         let defence = self.defences.iter().find(|defence| {
             defence.against.iter().any(|name| name == variant)
                 && (!defence.on_leader || is_on_leader(run, fault))
+                && self.has_point(&defence.comparison, run, fault)
         })?;
+        Some(&defence.comparison)
+    }
+
+    /// Returns whether a defence is new to a run, and could matter in a cluster of its shape.
+    fn has_point(
+        &self,
+        comparison: &'static Comparison,
+        run: &Assessment<'_>,
+        fault: &AssessedFault,
+    ) -> bool {
         let own = run.session.scenario();
-        let usual = self.cluster.as_ref()?;
-        let is_new = match defence.comparison.change() {
-            Change::Switch { switch, on } => !run.session.scene().switches.contains(&(switch, on)),
-            _ => own.protocol == usual.protocol && own.monitors == usual.monitors,
-        };
-        is_new.then_some(&defence.comparison)
+        let Some(usual) = &self.cluster else { return false };
+        let change = comparison.change();
+        if let Change::Switch { switch, on } = change {
+            return !run.session.scene().switches.contains(&(switch, on));
+        }
+        if own.protocol != usual.protocol || own.monitors != usual.monitors {
+            return false;
+        }
+        if comparison.measure == Some(Measure::Quorum) {
+            let has_quorum = fault.targets.len() <= usize::from(own.bound().down);
+            return has_quorum == comparison.removes && change.apply(own).is_some();
+        }
+        match change {
+            Change::Algorithm(_) => change.apply(own).is_some_and(|other| other.bound().liars > 0),
+            _ => true,
+        }
     }
 
     /// Says what the protocol survives and what defeats it.

@@ -87,6 +87,16 @@ pub struct WorldSnapshot {
     pub switches: Vec<(&'static str, bool)>,
 }
 
+impl WorldSnapshot {
+    /// Returns the leader with the highest epoch among the nodes that are not down.
+    pub(crate) fn leader(&self) -> Option<Address> {
+        let leads =
+            |node: &&NodeSnapshot| node.glance.role.leads() && node.life != ProcessState::Down;
+        let leaders = self.nodes.iter().filter(leads);
+        leaders.max_by_key(|node| node.glance.epoch).map(|node| node.address)
+    }
+}
+
 /// Resource utilisation of a service instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Utilisation {

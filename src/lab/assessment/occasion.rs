@@ -3,7 +3,8 @@
 use super::{AssessedFault, FaultEffect};
 use crate::lab::tour::Tour;
 use crate::lab::{Fault, Session};
-use crate::sim::{Input, Instant, Span};
+use crate::sim::script::directive::NO_FAULT;
+use crate::sim::{Input, Instant, Span, TimedInput};
 
 /// The most time between the inputs of one key.
 const ONE_KEY: Span = Span(100);
@@ -21,13 +22,18 @@ impl Occasion {
         self.is_repair && fault.healed.is_some_and(|healed| self.at.since(healed) <= ONE_KEY)
     }
 
-    /// Returns the latest one. Lessons, scripts and service graphs have none.
+    /// Returns the latest one. Lessons, service graphs and a script that is not over have none.
     pub fn latest(session: &Session) -> Option<Occasion> {
         if session.is_in_lesson() || Tour::of(session).is_none() {
             return None;
         }
         let inputs = session.past_inputs();
-        let last = inputs.iter().rposition(|timed| !matches!(timed.input, Input::Set { .. }))?;
+        let is_of_fault = |timed: &TimedInput| match timed.input {
+            Input::Inject(id, _) => id != NO_FAULT,
+            Input::Heal(_) => true,
+            Input::Set { .. } => false,
+        };
+        let last = inputs.iter().rposition(is_of_fault)?;
         let is_repair = matches!(inputs[last].input, Input::Heal(_));
         let faults = session.faults();
         let find = |id| faults.iter().map(|(fault, _)| fault).find(|fault| fault.id == id);

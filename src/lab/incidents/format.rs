@@ -78,8 +78,39 @@ pub struct Incident {
     /// experiment` applies each group together, as well as each what-if alone.
     #[serde(default)]
     pub combinations: Vec<Vec<String>>,
+    /// What the user can do about the outage. The first that is possible applies.
+    #[serde(default)]
+    pub repairs: Vec<Repair>,
+    /// Why no repair is possible, at the times when none is.
+    #[serde(default)]
+    pub no_repair: Vec<Case>,
     #[serde(skip)]
     pub(super) samples: OnceLock<Samples>,
+}
+
+/// A repair that the user makes at a moment of their choice.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Repair {
+    pub when: Condition,
+    /// An imperative of a few words, in lower case.
+    pub does: String,
+    pub by: Means,
+    /// The name of the figure by which the run is compared with the baseline.
+    pub figure: String,
+    /// What the result assumes.
+    #[serde(default)]
+    pub note: String,
+}
+
+#[derive(Debug, Deserialize)]
+pub enum Means {
+    /// Undoes the command of this service.
+    Undo(String),
+    /// Ends the scenario's fault with this id.
+    Heal(String),
+    /// Brings the operators' actions with these ids forward.
+    Actions(Vec<String>),
 }
 
 /// Compares incidents by address. Each incident file is read only once, so there are no copies.

@@ -12,12 +12,14 @@
 
 pub mod builtin_summaries;
 mod compare_with_sources;
+mod failing_part;
 mod format;
 mod format_values_and_sources;
 mod measure_gauges;
 #[cfg(test)]
 mod outcome_tests;
 mod playhead;
+mod repair;
 pub(crate) mod scenario_reference;
 mod script;
 mod stored_samples;
@@ -28,13 +30,15 @@ mod what_if_text;
 
 use std::sync::OnceLock;
 
+pub use failing_part::failing_part;
 pub use format::{
-    Case, Class, Element, Fate, Incident, Indicator, Role, Statistic, Step, Test, Tone,
+    Case, Class, Element, Fate, Incident, Indicator, Repair, Role, Statistic, Step, Test, Tone,
 };
 pub use measure_gauges::IncidentRun;
 #[cfg(feature = "terminal")]
 pub use playhead::reading_us;
 pub use playhead::{Line, Playhead, TRIP_US};
+pub use repair::Obstacle;
 pub use what_if_run::Rerun;
 
 use super::parse::source_map::Step::{Field, Item};

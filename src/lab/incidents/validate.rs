@@ -1,6 +1,6 @@
 //! Checks that every name in an incident file refers to something, and that values are in range.
 
-use super::format::{Case, Condition, Element, Incident, Measure, Statistic, Test};
+use super::format::{Case, Condition, Element, Incident, Means, Measure, Statistic, Test};
 use super::format_values_and_sources::{TemplateSegment, split_template};
 use super::measure_gauges::actions;
 use super::scenario_reference::unknown_name_error;
@@ -94,7 +94,8 @@ pub(super) fn check_incident(incident: &Incident) -> Checked {
         names.source(&[Field("by")], &fact.by)?;
         names.test(&fact.test).map_err(|problem| problem.under(&[Field("test")]))
     })?;
-    names.what_ifs()
+    names.what_ifs()?;
+    names.repairs(graph)
 }
 
 fn check_number(path: &[Step], value: f64) -> Checked {
@@ -407,6 +408,46 @@ impl NameChecker<'_> {
         check_entries("below_map", &incident.below_map.0, |row| {
             check_each(&[], row, |c| self.cases(&[], c))
         })
+    }
+
+    fn repairs(self, graph: &MeshSpec) -> Checked {
+        let incident = self.incident;
+        check_each(&[Field("repairs")], &incident.repairs, |repair| {
+            self.condition(&[Field("when")], &repair.when)?;
+            let has_text = !repair.does.trim().is_empty();
+            require(has_text, &[Field("does")], "this repair has no text", "what the user does")?;
+            require_known(
+                &[Field("figure")],
+                &repair.figure,
+                "a figure",
+                incident.figures.names(),
+            )?;
+            let path = [Field("by"), Item(0)];
+            match &repair.by {
+                Means::Undo(tool) => {
+                    let tools = graph.parts.iter().filter(|(_, part)| part.command.is_some());
+                    let what = "a service with a `command`";
+                    require_known(&path, tool, what, tools.map(|(name, _)| name))
+                }
+                Means::Heal(id) => self.condition(&path[..1], &Condition::Fault(id.clone())),
+                Means::Actions(ids) => {
+                    require(!ids.is_empty(), &path, "the list is empty", "an action")?;
+                    check_each(&path, ids, |id| {
+                        require_known(&[], id, "an action", actions(graph).map(|action| action.0))
+                    })
+                }
+            }
+        })?;
+        if incident.no_repair.is_empty() {
+            let message = "nothing says why no repair is possible at other times";
+            return require(
+                incident.repairs.is_empty(),
+                &[Field("repairs")],
+                message,
+                "a `no_repair` too",
+            );
+        }
+        self.cases_with_default("no_repair", &incident.no_repair)
     }
 
     fn label(self, path: &[Step], label: &str) -> Checked {

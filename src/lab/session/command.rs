@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 #[doc(hidden)]
 pub use crate::compat::types::lab_session_command::*;
 use crate::faults::FaultSpec;
+use crate::lab::scenario::script::BY_HAND;
 use crate::protocols::raft::NEXT_MEMBERS;
 use crate::sim::{FaultId, Instant, Span};
 
@@ -53,6 +54,16 @@ pub struct Fault {
     pub origin: Origin,
     /// Injection time.
     pub at: Instant,
+}
+
+impl Fault {
+    /// Returns whether a user injected it, in this run or in the one that this is a copy of.
+    pub(crate) fn is_users(&self) -> bool {
+        match &self.origin {
+            Origin::Hand => true,
+            Origin::Scenario(id) => id.starts_with(BY_HAND),
+        }
+    }
 }
 
 /// The stage of a fault's lifecycle.

@@ -73,6 +73,22 @@ impl Session {
         self.next_line() > 0
     }
 
+    /// Returns whether the run has no sentences, or the last of them has started the clock.
+    pub(crate) fn runs_by_itself(&self) -> bool {
+        if !self.has_sentences() {
+            return true;
+        }
+        let mut inputs = self.journal().iter().enumerate().rev();
+        let last = inputs.find_map(|(index, timed)| Some((index, Cue::of(&timed.input)?)));
+        let has_resumed = last.is_some_and(|(index, cue)| {
+            cue.sentence == Sentence::Resume && index < self.past_inputs().len()
+        });
+        // The steps and the verdict know nothing of a single lost message or an early timeout.
+        let is_of_class =
+            self.faults.values().next_back().is_none_or(|fault| fault.spec.sentence().is_none());
+        has_resumed && is_of_class && !self.is_directed() && !self.is_in_lesson()
+    }
+
     pub(crate) fn waiting(&self) -> Vec<Waiting> {
         self.director()
             .map(|it| it.waiting(self.current_snapshot().driver.world()))

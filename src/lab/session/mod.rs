@@ -154,6 +154,16 @@ impl Session {
         Session { is_in_lesson: self.is_in_lesson, ..run }
     }
 
+    /// Starts a run of a slightly different scenario, and repeats this run's commands before `until`.
+    pub(crate) fn repeated_in(&self, scenario: Scenario, until: Instant) -> Session {
+        let mut run = Session::start(scenario, self.custom.clone(), self.seed);
+        for (at, command) in self.commands.iter().take_while(|(at, _)| *at <= until) {
+            run.advance_to(Instant(at.0 - 1), u64::MAX);
+            run.apply(command.clone());
+        }
+        run
+    }
+
     /// Starts a non-interactive rerun with this session's scenario, protocol and seed. `journal` is
     /// the schedule of inputs, such as faults, for the rerun.
     pub(crate) fn trial(&self, journal: Vec<TimedInput>, keep: TraceLevel) -> Trial {

@@ -1,8 +1,10 @@
 //! What can be changed about an open run: its settings, the few numbers that matter most, and the
 //! mechanisms that concern its faults.
 
+pub(crate) mod dial;
 pub(crate) mod numbers;
 pub(crate) mod relevance;
 pub(crate) mod settings;
 #[cfg(test)]
 mod tests;
+pub(crate) mod trigger;

@@ -76,6 +76,11 @@ fn strengths(fault: &FaultSpec) -> &'static [Named] {
     }
 }
 
+/// Lists the paths of a protocol's own numbers, some of which limit each other.
+pub(crate) fn protocol_paths(protocol: &ProtocolSpec) -> Vec<&'static str> {
+    of_protocol(protocol).iter().map(|(path, _)| *path).collect()
+}
+
 const fn of_protocol(protocol: &ProtocolSpec) -> &'static [Named] {
     const ELECTION: Named = ("election_timeout", "election timeout");
     const HEARTBEAT: Named = ("heartbeat", "heartbeat interval");

@@ -72,6 +72,14 @@ impl Settings {
         self.all.iter().find(|setting| setting.name == name)
     }
 
+    /// Returns a setting's value, or the size of a quorum that is left at a majority.
+    pub fn number(&self, setting: &Setting) -> String {
+        if setting.value == "None" && QUORUMS.contains(&setting.name.as_str()) {
+            return (self.scenario.nodes / 2 + 1).to_string();
+        }
+        setting.value.clone()
+    }
+
     /// Finds the setting that a path would change. The result has its full name, since a short one
     /// such as `timeout` could mean several.
     pub fn find(&self, path: &str) -> Option<Setting> {

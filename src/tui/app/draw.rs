@@ -11,6 +11,8 @@ use crate::lessons::story::markup::Phrase;
 use crate::talks::audience_votes;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
+use crate::tui::input::command::NUDGES;
+use crate::tui::lab::comparison_menu::unfinished_setting;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::manual;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
@@ -353,7 +355,14 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
                 return;
             };
             let search = state.context().hints().name(Command::PALETTE);
+            let nudges = NUDGES.map(|key| state.context().hints().name(key)).join(" ");
             let note = match prompt {
+                Prompt::Other { items, .. }
+                    if !nudges.trim().is_empty()
+                        && items.get(selected).and_then(unfinished_setting).is_some() =>
+                {
+                    format!(" {nudges} make it smaller or larger, Enter asks for a value ")
+                }
                 Prompt::Other { .. } if !search.is_empty() => {
                     format!(" {search} changes any other setting ")
                 }

@@ -243,5 +243,6 @@ fn advance(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> boo
         }
 
         controllers::navigate_talk::pause_if_reached(state);
+        controllers::open_explanation::open_wanted_fix(state);
     }
 }

@@ -18,6 +18,7 @@ use crate::tui::lab::setting_form::SettingForm;
 use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::help;
 use crate::tui::overlays::modal_prompts::Prompt;
+use crate::tui::overlays::setting_history::SettingHistory;
 use crate::tui::screen_context::screen::{Request, Screen};
 use crate::tui::screen_context::{Context, Place, Practice};
 
@@ -41,6 +42,7 @@ pub(crate) struct App {
     pub(super) comparison_groups: Vec<Group>,
     /// The settings that the open search can change, or why there are none.
     pub(super) settings: Option<Result<SettingForm, &'static str>>,
+    pub(super) history: SettingHistory,
     /// Through this, the terminal follows and stops the work of a key.
     pub meter: Option<Meter>,
     pub(super) help: Option<help::Layout>,
@@ -89,6 +91,7 @@ impl State {
             variant_index: 0,
             comparison_groups: Vec::new(),
             settings: None,
+            history: SettingHistory::EMPTY,
             meter: None,
             help: None,
             places: None,

@@ -398,6 +398,7 @@ impl State {
             presenter: self.show.as_deref(),
             home_entries: self.home.listed.as_deref().unwrap_or_default(),
             settings: self.app().settings.as_ref(),
+            has_earlier_settings: !self.app().history.is_empty(),
             places: self.app().places.as_deref(),
             toast: self.toast.as_ref().map(|toast| toast.text.as_str()),
             options: &self.options,

@@ -103,6 +103,7 @@ pub(in crate::tui) fn handle_action(
             return Handled::No;
         }
         _ if seek(lab, action) => {}
+        Action::Heal | Action::HealAll if lab.heals_by_repair() => return Handled::No,
         _ if needs_session(action) && !lab.catch_up_with_story() => {
             message = Some(BEHIND.to_owned());
         }
@@ -116,8 +117,13 @@ pub(in crate::tui) fn handle_action(
 fn go_on(lab: &mut Lab) -> Option<String> {
     let player = lab.incident.shown()?;
     if player.page == Page::Summary {
-        let offer =
-            if player.incident.what_ifs.is_empty() { "r to restart" } else { "= for a what-if" };
+        let offer = match player.incident {
+            incident if incident.retold_by.is_some() && player.is_baseline(lab.session()) => {
+                "o to compare the classes"
+            }
+            incident if incident.what_ifs.is_empty() => "r to restart",
+            _ => "= for a what-if",
+        };
         return Some(format!("This is the end of the story. Press {offer}."));
     }
     start_seek(lab, SeekTarget::NextStep);

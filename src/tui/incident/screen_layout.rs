@@ -56,15 +56,13 @@ impl<'a> View<'a> {
         let (incident, session) = (player.incident, lab.session());
         let known = player.known(session);
         let now = lab.shown_sample().min(known.current_sample());
-        let change = match &player.applied.1 {
-            _ if !player.compared_what_ifs.is_empty() => {
-                Some(incident.what_if_titles(&player.compared_what_ifs))
+        let has_commands = player.compared_what_ifs.is_empty() && !session.commands().is_empty();
+        let change = match player.settings() {
+            Some(repair) if has_commands && player.repairs.is_some() => {
+                Some(format!("your changes, {repair}"))
             }
-            _ if !session.commands().is_empty() => Some("your changes".to_owned()),
-            _ if player.typed_settings.is_some() => player.typed_settings.clone(),
-            None => Some("other settings".to_owned()),
-            Some(what_ifs) if !what_ifs.is_empty() => Some(incident.what_if_titles(what_ifs)),
-            Some(_) => None,
+            _ if has_commands => Some("your changes".to_owned()),
+            settings => settings,
         };
         let baseline = change.map(|change| (change, incident.actual_run()));
         let whole = baseline.iter().map(|it| &it.1).chain([&known]).filter(|it| it.is_over());
@@ -227,7 +225,7 @@ fn footer<'a>(
     width: u16,
 ) -> Vec<Row<'a>> {
     let waiting = view.player.pending_seek.is_some().then_some("Simulating…");
-    let offer = what_if_offer(view, controls);
+    let offer = closing_offer(view, controls);
     let said = controls.said.as_deref().filter(|message| !message.is_empty());
     let message = said.or(waiting).or(offer.as_deref());
     let lines = |text| Row::new(theme).hanging(StyleRole::Accent, text, width.into());
@@ -236,14 +234,20 @@ fn footer<'a>(
     rows
 }
 
-/// Offers the what-ifs on the last page of a story that the user plays.
-fn what_if_offer(view: &View<'_>, controls: &Controls<'_>) -> Option<String> {
+/// Says what there is to do on the last page of a story that the user plays.
+fn closing_offer(view: &View<'_>, controls: &Controls<'_>) -> Option<String> {
     let key = controls.keymap.key(Action::Compare);
+    let other = controls.keymap.key(Action::Observe);
     let is_end = view.player.page == Page::Summary && view.lab.user_controls_time();
     if !is_end || view.incident.what_ifs.is_empty() || controls.keys.is_empty() || key.is_empty() {
         return None;
     }
     Some(match view.baseline {
+        None if view.incident.retold_by.is_some() && !other.is_empty() => {
+            format!(
+                "Next: {other} compares these classes with another account, and {key} tries what-ifs."
+            )
+        }
         None => format!("What would have helped? Press {key} for the what-ifs."),
         Some(_) => format!("What else would have helped? Press {key} for another what-if."),
     })

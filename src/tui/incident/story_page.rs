@@ -152,9 +152,7 @@ fn ending<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Vec<Row<'a>>
     let absent = classes::unsupported_classes(view.incident);
     if !absent.is_empty() {
         let absent = absent.join(" and ");
-        let text = format!(
-            "Another account adds {absent} failures, but the sources do not. Press d for why."
-        );
+        let text = format!("Another account adds {absent} failures, but the sources do not.");
         table.extend(paragraph(theme, StyleRole::Muted, &text, width));
     }
     let parts = [table, last];

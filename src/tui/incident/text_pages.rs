@@ -78,11 +78,16 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row
     sheet.rows
 }
 
-/// Lays out the result of the what-ifs that the user has run, if any.
+/// Lays out the result of the user's what-ifs or repairs, if any.
 pub(super) fn what_if_result<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     let (mut sheet, chosen) = (PageBuilder::new(theme, width), &view.player.compared_what_ifs);
     if let Some(run) = view.player.completed_reruns.get(chosen) {
         sheet.text(StyleRole::Accent, &format!("Result: {}", run.what_if_result(chosen)));
+    } else if let Some(repairs) = &view.player.repairs
+        && chosen.is_empty()
+        && view.measurements.is_over()
+    {
+        sheet.text(StyleRole::Accent, &repairs.result(&view.measurements));
     }
     sheet.rows
 }

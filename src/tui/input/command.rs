@@ -12,6 +12,8 @@ pub(crate) enum Command {
     SingleBack,
     ChangeProtocol,
     OtherRun,
+    Smaller,
+    Larger,
     StepBack,
     OpenLab,
     Glossary,
@@ -135,6 +137,7 @@ pub(crate) const LEVELS: [Command; 3] = [Command::Level(1), Command::Level(2), C
 pub(crate) const UP_DOWN: [Command; 2] = [Command::UP, Command::DOWN];
 pub(crate) const MILESTONES: [Command; 2] =
     [Command::Action(Action::PreviousMilestone), Command::Action(Action::NextMilestone)];
+pub(crate) const NUDGES: [Command; 2] = [Command::Smaller, Command::Larger];
 pub(crate) const PAGES: [Command; 2] = [Command::PAGE_UP, Command::PAGE_DOWN];
 pub(crate) const LEFT_RIGHT: [Command; 2] = [Command::LEFT, Command::RIGHT];
 pub(crate) const ARROWS: [Command; 4] = [Command::UP, Command::DOWN, Command::LEFT, Command::RIGHT];

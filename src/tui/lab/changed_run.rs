@@ -7,12 +7,16 @@ use crate::lab::scenario::overrides;
 use crate::lab::scenario::script::validate;
 use crate::lab::session::same_targets::for_rerun;
 use crate::lab::session::scenario_variant::retitled;
+use crate::lab::what_if::dial::Dial;
 use crate::lab::what_if::settings::{Settings, outage_time};
-use crate::lab::{Change, Scenario, Session};
-use crate::sim::Span;
+use crate::lab::{Change, Fault, Scenario};
 use crate::sim::kernel::director::{Clock, Director};
 use crate::sim::script::Sentence;
+use crate::sim::{Instant, Span};
 use crate::tui::widgets::styled_row::capitalised;
+
+/// How long before its fault the run with a fix begins to play.
+const LEAD: Span = Span::millis(20);
 
 /// Where a run comes from, if it is a changed copy of another.
 #[derive(Debug, Default)]
@@ -30,6 +34,7 @@ struct Description {
     /// The names for the unchanged run, longest first. Empty if an old value is unknown.
     before: Vec<String>,
     after: String,
+    new_values: String,
 }
 
 impl Description {
@@ -37,9 +42,11 @@ impl Description {
         let mut after = Vec::new();
         let mut before = Vec::new();
         let mut values = Vec::new();
+        let mut new_values = Vec::new();
         for (path, value) in overrides::settings(text).flat_map(overrides::parts) {
             let present = settings.find(path);
             after.push(format!("{} = {value}", present.as_ref().map_or(path, |own| &own.name)));
+            new_values.push(value);
             if let Some(present) = present {
                 before.push(format!("{} = {}", present.name, present.shown()));
                 values.push(present.shown().to_owned());
@@ -50,24 +57,32 @@ impl Description {
             format!("this run ({})", values.join(", ")),
         ];
         let is_known = before.len() == after.len();
-        Description { before: if is_known { forms } else { Vec::new() }, after: after.join(", ") }
+        Description {
+            before: if is_known { forms } else { Vec::new() },
+            after: after.join(", "),
+            new_values: new_values.join(", "),
+        }
     }
 }
 
 impl Lab {
     /// Compares the run with one that has the comma-separated settings in `text`.
     pub(crate) fn compare_settings(&mut self, settings: &Settings, text: &str) -> Option<()> {
-        let Description { before, after } = Description::of(settings, text);
+        let Description { before, after, new_values } = Description::of(settings, text);
         let change = Change::Setting(text.to_owned());
         self.open_comparison(&RunVariant::Named(format!("with {after}"), change))?;
         self.compared.own_names = before;
+        self.compared.other_names =
+            vec![format!("with {after}"), format!("other run ({new_values})")];
+        self.compared.dial = Dial::of(text);
         self.details = false;
         Some(())
     }
 
     /// Returns the incident with other settings. Its own screen compares it with the baseline.
     pub(crate) fn changed_incident(&self, settings: &Settings, text: &str) -> Option<Lab> {
-        let incident = self.incident.shown()?.incident;
+        let earlier = self.incident.shown()?;
+        let incident = earlier.incident;
         let change = Change::Setting(text.to_owned());
         let session = change.start(&for_rerun(&self.session), None, self.session.seed())?;
         let mut lab = Lab::new(session, self.name.clone());
@@ -79,16 +94,50 @@ impl Lab {
         {
             description = format!("{description} ({real} of the outage)");
         }
+        if let Some(repairs) = &earlier.repairs {
+            description = format!("{}, {description}", repairs.title(incident));
+        }
+        player.repairs = None;
         player.typed_settings = Some(description);
         player.pending_seek = Some(SeekTarget::Opening);
+        lab.compared.dial = Dial::of(text);
         Some(lab)
     }
 
     /// Starts the run again with the best fix, and with the faults that came after its search too.
-    pub(crate) fn with_best_fix(&self) -> Option<(Session, &Change)> {
+    pub(crate) fn with_best_fix(&self) -> Option<(Lab, &Change)> {
         let fix = self.helps.as_ref()?.best.as_ref()?;
         let run = &self.session;
-        Some((fix.start(&for_rerun(run), run.custom_protocol(), run.seed())?, fix))
+        let mut session = fix.start(&for_rerun(run), run.custom_protocol(), run.seed())?;
+        // The user's sentences are over before the run plays, but a file's script is theirs to play.
+        let said = run.commands().iter().rfind(|(_, command)| command.sentence().is_some());
+        if let Some((at, _)) = said {
+            session.advance_to(if self.is_stopped() { run.clock() } else { *at }, u64::MAX);
+        }
+        let mut lab = Lab::new(session, self.name.clone());
+        lab.running = !lab.is_stopped();
+        lab.lineage.scenario = fix.apply(self.scenario_for_restart()).map(retitled).map(Box::new);
+        if !run.scenario().is_scripted() && !lab.is_stopped() {
+            let start = self.first_cause().map(|fault| Instant(fault.at.0.saturating_sub(LEAD.0)));
+            lab.jump = start.filter(|start| *start > lab.session.clock());
+        }
+        Some((lab, fix))
+    }
+
+    /// Returns the earliest of the faults that the latest explanation blames.
+    fn first_cause(&self) -> Option<&Fault> {
+        let blamed = &self.chains.first()?.faults;
+        let faults = self.faults.iter().map(|(fault, _)| fault);
+        faults
+            .filter(|fault| blamed.iter().any(|named| named.fault == fault.id))
+            .min_by_key(|fault| fault.at)
+    }
+
+    /// Returns whether the causes of the open explanation, or its fixes, are still being tested.
+    pub(crate) fn awaits_fix(&self) -> bool {
+        self.why.is_waiting
+            || self.inquiry.is_some()
+            || self.helps.as_ref().is_some_and(|search| !search.is_known())
     }
 
     /// Returns why the user cannot act on the other run yet.
@@ -135,6 +184,11 @@ impl Lab {
 
     pub(crate) const fn take_earlier(&mut self) -> Option<Box<Lab>> {
         self.lineage.earlier.take()
+    }
+
+    /// Makes a restart of this run the same as one of `other`.
+    pub(super) fn restart_as(&mut self, other: &Lab) {
+        self.lineage.scenario = Some(Box::new(other.scenario_for_restart().clone()));
     }
 
     pub(crate) fn scenario_for_restart(&self) -> &Scenario {

@@ -117,8 +117,8 @@ impl<'a> RunSnapshot<'a> {
 
 /// Draws the overview screen: a side-by-side comparison, one node's point of view, a talk's slide
 /// or the run alone. Returns the keys that can be clicked.
-pub(crate) fn draw(
-    lab: &Lab,
+pub(crate) fn draw<'a>(
+    lab: &'a Lab,
     run: RunView<'_>,
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
@@ -131,10 +131,13 @@ pub(crate) fn draw(
             let contrast = lab.judged_comparison().and_then(|compared| compared.contrast.as_ref());
             let caption = lab.script_warning().or_else(|| contrast.and_then(Contrast::caption));
             let caption = &caption.unwrap_or_else(|| side_by_side::shared(&run, &other.twin));
-            let there = RunSnapshot::new(&other.name, &other.twin.session);
-            let mut names = lab.compared.own_names.iter().map(String::as_str);
-            let fits = |name: &&str| name.width() + 2 <= usize::from(area.width / 2);
-            let name = names.find(fits).unwrap_or("this run");
+            let fitting = |names: &'a [String]| {
+                let fits = |name: &&String| name.width() + 2 <= usize::from(area.width / 2);
+                names.iter().find(fits).map(String::as_str)
+            };
+            let name = fitting(&lab.compared.own_names).unwrap_or("this run");
+            let other_name = fitting(&lab.compared.other_names).unwrap_or(&other.name);
+            let there = RunSnapshot::new(other_name, &other.twin.session);
             let lanes = &[Lane { name, moment: run }, there.lane()];
             let mut summaries = lanes.each_ref().map(|lane| RunSummary::read(&lane.moment));
             lab.narrow_to_subject(&mut summaries);
@@ -167,7 +170,8 @@ pub(crate) fn draw(
         }
         _ => {
             let mut summary = lab.playing_summary(&run);
-            summary.tour_step = lab.tour_step(&summary.assessment);
+            summary.tour_step = lab.hint_step(&summary.assessment);
+            summary.gray_target = Some(lab.gray_target());
             summary.tried_classes = &lab.tour_progress.tried;
             summary.selected_faults = lab.selected_faults();
             return overview::draw_summary(&summary, options, controls, area, buf, hits);

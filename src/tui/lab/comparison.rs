@@ -5,12 +5,14 @@ use super::comparison_run::ComparisonView;
 use crate::causes::RunVariant;
 use crate::lab::assessment::Assessment;
 use crate::lab::following::Topic;
+use crate::lab::scenario::overrides;
 use crate::lab::subject::Subject;
 use crate::lab::text::fault_descriptions::lasts;
 use crate::lab::tour::Comparison;
 use crate::lab::walkthrough::{
     Fact, Link, Measure, Moment, Occasion, Outcome, VERDICT_PERIOD, Verdict, Walkthrough,
 };
+use crate::lab::what_if::dial::Dial;
 use crate::lab::{Change, ComparisonRun, Fault, Seek, Session};
 use crate::oracles::Finding;
 use crate::sim::Instant;
@@ -34,6 +36,10 @@ pub(in crate::tui) struct Compared {
     pub change: Option<Change>,
     /// Names for this run that give its values of the typed settings, longest first.
     pub own_names: Vec<String>,
+    /// The same for the other run.
+    pub other_names: Vec<String>,
+    /// The number that the user can nudge.
+    pub dial: Option<Dial>,
     /// Whether the other run has been too slow to reach this one.
     pub is_catching_up: bool,
     /// What the other run is made from, and the fault that it lacks.
@@ -42,6 +48,16 @@ pub(in crate::tui) struct Compared {
 
 pub(super) fn variant_of(comparison: &'static Comparison) -> RunVariant {
     RunVariant::Named(comparison.name.clone(), comparison.change())
+}
+
+/// Returns the number that a row of the menu changes, if it changes nothing else.
+fn dial_of(variant: &RunVariant) -> Option<Dial> {
+    let (RunVariant::With(change) | RunVariant::Named(_, change)) = variant else { return None };
+    match change {
+        Change::Nodes(nodes) => Dial::of(&format!("nodes = {nodes}")),
+        Change::Setting(text) if overrides::settings(text).count() == 1 => Dial::of(text),
+        _ => None,
+    }
 }
 
 /// Returns a run as it was when a fault was healed by hand, which ended the fault's story.
@@ -58,6 +74,12 @@ fn until_repair(session: &Session, fault: &Fault) -> Session {
 impl Lab {
     pub(crate) fn has_suggested_comparison(&self) -> bool {
         self.suggested_comparison(&Assessment::with_scene(&self.session, &self.scene)).is_some()
+    }
+
+    /// Returns the suggested comparison, if it adds a defence and does not take one away.
+    pub(crate) fn suggested_defence(&self) -> Option<RunVariant> {
+        let run = Assessment::with_scene(&self.session, &self.scene);
+        self.suggested_comparison(&run).filter(|suggested| !suggested.removes).map(variant_of)
     }
 
     /// Opens a comparison. Returns `None` if its change no longer applies.
@@ -94,6 +116,7 @@ impl Lab {
                 RunVariant::Without(..) => None,
                 RunVariant::With(change) | RunVariant::Named(_, change) => Some(change.clone()),
             },
+            dial: dial_of(variant),
             source,
             ..Compared::default()
         };

@@ -84,9 +84,13 @@ impl Lab {
     /// Returns the comparison for the latest fault: the tour's if the fault has shown the limit that
     /// this is about, or else the defence against its class.
     pub(super) fn suggested_comparison(&self, run: &Assessment<'_>) -> Option<&'static Comparison> {
-        let tour = self.tour()?;
+        // A scenario with faults of its own has a point of its own.
+        if !self.user_controls_time() || !self.session.scenario().faults.is_empty() {
+            return None;
+        }
+        let tour = Tour::of(&self.session)?;
         let fault = run.faults.last()?;
-        if self.counts_as(run, fault, &tour.beyond) {
+        if self.tour().is_some() && self.counts_as(run, fault, &tour.beyond) {
             return tour.comparison.as_ref();
         }
         // Another active fault would spoil it.
@@ -108,6 +112,26 @@ impl Lab {
     pub(crate) fn go_on_after(&mut self, tried: Vec<&'static str>) {
         self.tour_progress.tried = tried;
         self.skip_to_first_response();
+    }
+
+    /// Returns what the hint has to say, if not just what to heal or to inject next.
+    pub(super) fn hint_step(&self, run: &Assessment<'_>) -> Option<TourStep> {
+        if let Some(offer) = self.repair_offer() {
+            return Some(TourStep::Repair(offer.ok().map(|offer| offer.repair)));
+        }
+        let step = self.tour_step(run);
+        let is_watching = matches!(step, Some(TourStep::Watch(_) | TourStep::WatchRepair(_)));
+        let has_harm = run.failure().is_some()
+            || run.violation().is_some()
+            || run.stale_leader_finding().is_some();
+        let has_question = has_harm && self.chains.is_empty();
+        let is_armed = run.faults.last().is_some_and(|fault| fault.is_armed);
+        match self.activation_advice() {
+            Some(advice) if !(is_watching || has_question || is_armed) => {
+                Some(TourStep::Activate(advice))
+            }
+            _ => step,
+        }
     }
 
     /// Returns what the hint has to say about the experiments, if anything.

@@ -28,6 +28,8 @@ pub(crate) struct Explanations {
     pub briefs: Vec<Explained>,
     /// Whether the run was playing when the explanation was opened.
     pub resumes: bool,
+    /// Whether the user has asked for the fix before it was found.
+    pub wants_fix: bool,
     /// The moment that `chains` are about: its time, and the digest of the run up to it.
     pub moment: Option<(Instant, u64)>,
     /// Set when the user jumps to an event from the explanation panel, so that they can jump back.

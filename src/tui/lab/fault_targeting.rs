@@ -3,14 +3,18 @@
 use std::collections::BTreeSet;
 
 use super::{Lab, new_branch_message};
+use crate::faults::classes::gray::GRAY;
 use crate::faults::classes::partition::SPLIT;
 use crate::faults::{self, Class, FaultSpec, Target, TargetKind, Variant};
-use crate::lab::{Fault, FaultStatus, RunCommand};
+use crate::lab::{Fault, FaultStatus, RUN_MAX, RunCommand};
 use crate::sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
 use crate::sim::{Address, Domain, EventKind, NodeSnapshot, ProcessState, Span};
 use crate::tui::views::RECORDS_READ_MAX;
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
+
+/// A node serves clients if one has sent it a request within this time.
+const SERVING_PERIOD: Span = Span::secs(1);
 
 impl Lab {
     /// Returns the target of the next fault.
@@ -27,6 +31,27 @@ impl Lab {
                     .map_or(Target::Leader, Target::Node),
             },
         }
+    }
+
+    fn target_for(&self, variant: &Variant) -> Target {
+        let is_gray = GRAY.variants.iter().any(|gray| gray.name == variant.name);
+        if is_gray { self.gray_target() } else { self.target() }
+    }
+
+    /// Returns the target of a gray fault. That acts only on client requests, and the node that was
+    /// hit last may have lost its clients since.
+    pub(super) fn gray_target(&self) -> Target {
+        let is_free = self.guide.is_none() || self.attempt().is_some();
+        let is_cluster = self.session.scenario().services().is_none();
+        let is_unselected = self.aim == Selection::Nothing && !self.is_stopped();
+        if !(is_free && is_cluster && is_unselected) {
+            return self.target();
+        }
+        let Some(fallback) = self.fallback_target() else { return Target::Leader };
+        let mut serving = self.requested_nodes(SERVING_PERIOD);
+        serving.retain(|node| !self.is_down(*node));
+        let mark = self.mark.filter(|mark| serving.contains(mark));
+        Target::Node(mark.or(serving.first().copied()).unwrap_or(fallback))
     }
 
     /// While the timers are stopped, no election happens by itself, so a fault must not wait for one.
@@ -54,7 +79,11 @@ impl Lab {
 
     /// Returns the node that a fault would affect now.
     pub fn aimed(&self) -> Option<Address> {
-        match self.target() {
+        self.node_of(&self.target())
+    }
+
+    fn node_of(&self, target: &Target) -> Option<Address> {
+        match *target {
             Target::Node(node) => Some(node),
             _ => self.leader(),
         }
@@ -67,6 +96,7 @@ impl Lab {
             class.variants.iter().any(|variant| variant.takes.contains(&TargetKind::Link));
         match self.aim {
             Selection::Link(from, to) if from.is_node() && of_links => format!("{from}→{to}"),
+            _ if class.name == GRAY.name => self.gray_target().to_string(),
             _ => self.target().to_string(),
         }
     }
@@ -93,7 +123,14 @@ impl Lab {
 
     /// Returns the nodes that clients have recently sent requests to.
     fn recently_requested_nodes(&self) -> BTreeSet<Address> {
+        self.requested_nodes(RUN_MAX)
+    }
+
+    /// Like `recently_requested_nodes`, but looks back no further than `period`.
+    fn requested_nodes(&self, period: Span) -> BTreeSet<Address> {
+        let now = self.session.clock();
         let newest = self.session.newest_records().take(RECORDS_READ_MAX);
+        let newest = newest.take_while(|record| now.since(record.at) <= period);
         let called = newest.filter_map(|record| match (record.who, &record.what) {
             (Some(Address::Client(_)), EventKind::Sent { to, .. }) => Some(*to),
             _ => None,
@@ -124,7 +161,8 @@ impl Lab {
     /// Injects a fault into the current target. Returns a message for the user if the fault was
     /// refused, is latent or had a side effect.
     pub fn inject(&mut self, variant: &Variant) -> Option<String> {
-        let (mut target, scenario) = (self.target(), self.session.scenario());
+        let scenario = self.session.scenario();
+        let mut target = self.target_for(variant);
         if scenario.nodes == 1 && variant.takes.contains(&TargetKind::Link) {
             return Some(
                 "That fault needs a link between two nodes, and there is only one.".to_owned(),
@@ -173,7 +211,7 @@ impl Lab {
         };
         let down = self.scene.nodes.iter().find(is_down).map(|node| node.address);
         if self.aim == Selection::Nothing && fault.target().is_some() {
-            self.mark = self.aimed();
+            self.mark = self.node_of(&target);
         }
         let is_load = matches!(fault, FaultSpec::Surge { .. } | FaultSpec::Burst { .. });
         let limits = is_load && self.has_unlimited_capacity();

@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::lab::incidents::{Incident, IncidentRun, Playhead, Rerun, TRIP_US};
+use crate::lab::incidents::{Incident, IncidentRun, Playhead, Rerun, TRIP_US, failing_part};
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Scenario, Seek, Session};
-use crate::sim::Instant;
+use crate::sim::{Address, Instant};
 use crate::tui::lab::Lab;
 use crate::tui::lab::playback_speed::EventProximity;
+use crate::tui::lab::repair::Repairs;
+use crate::tui::views::view_inputs::Selection;
 
 /// Number of steps simulated between checks of the frame deadline.
 const STEPS_PER_SLICE: u64 = 256;
@@ -68,6 +70,9 @@ pub(crate) struct IncidentPlayer {
     pub applied: (Scenario, Option<Vec<usize>>),
     /// The settings that the user has changed in the search, if any.
     pub typed_settings: Option<String>,
+    pub repairs: Option<Repairs>,
+    /// The instance that was selected for the user, when they left the story for the lab.
+    pub opened_on: Option<Address>,
     pub pending_seek: Option<SeekTarget>,
     /// Where the story is, unless a lesson or a talk controls time. The session follows it.
     pub playhead: Playhead,
@@ -100,6 +105,14 @@ impl IncidentMode {
         if let IncidentMode::Shown(player) = self { Some(player) } else { None }
     }
 
+    /// Returns the incident, even if the user has left it for the lab.
+    pub fn player(&self) -> Option<&IncidentPlayer> {
+        match self {
+            IncidentMode::None => None,
+            IncidentMode::Shown(player) | IncidentMode::Parked(player) => Some(player),
+        }
+    }
+
     pub const fn is_parked(&self) -> bool {
         matches!(self, IncidentMode::Parked(_))
     }
@@ -114,7 +127,7 @@ impl IncidentMode {
     }
 }
 
-const fn sample_at(at: Instant) -> usize {
+pub(super) const fn sample_at(at: Instant) -> usize {
     (at.0 / PERIOD.0) as usize
 }
 
@@ -134,6 +147,8 @@ impl IncidentPlayer {
             rerun: None,
             applied: (scenario.clone(), incident.applied_what_ifs(scenario)),
             typed_settings: None,
+            repairs: None,
+            opened_on: None,
             pending_seek: None,
             playhead: Playhead::default(),
             followed: sample_at(session.clock()),
@@ -141,6 +156,9 @@ impl IncidentPlayer {
             trip_us: None,
             is_brief: false,
         };
+        if player.applied.1.is_none() {
+            player.repairs = Repairs::of(incident, scenario);
+        }
         let run = player.known(session);
         player.playhead = match player.followed {
             0 => Playhead::opening(&run, 0, &player.opening()),
@@ -155,12 +173,36 @@ impl IncidentPlayer {
         let own = self.applied.1.iter().flatten().filter(|_| self.compared_what_ifs.is_empty());
         let changes = self.compared_what_ifs.iter().chain(own).map(|it| &incident.what_ifs[*it]);
         match changes.collect::<Vec<_>>()[..] {
+            [] if let Some(repairs) = &self.repairs => repairs.opening(incident),
             [] if let Some(settings) = &self.typed_settings => {
                 format!("This is the same day with {settings}.")
             }
             [] => incident.opening.as_ref().map_or(&incident.summary, |it| &it.says).clone(),
             [only] => only.description(),
             ref all => all.iter().map(|it| &*it.says).collect::<Vec<_>>().join(" "),
+        }
+    }
+
+    /// Names the settings in which the run that is shown differs from the baseline, if any.
+    pub fn settings(&self) -> Option<String> {
+        let incident = self.incident;
+        if !self.compared_what_ifs.is_empty() {
+            return Some(incident.what_if_titles(&self.compared_what_ifs));
+        }
+        if let Some(repairs) = &self.repairs {
+            let own = repairs.title(incident);
+            return Some(
+                repairs
+                    .other_changes
+                    .as_ref()
+                    .map_or(own.clone(), |other| format!("{other}, {own}")),
+            );
+        }
+        match &self.applied.1 {
+            _ if self.typed_settings.is_some() => self.typed_settings.clone(),
+            None => Some("other settings".to_owned()),
+            Some(what_ifs) if what_ifs.is_empty() => None,
+            Some(what_ifs) => Some(incident.what_if_titles(what_ifs)),
         }
     }
 
@@ -208,9 +250,15 @@ impl IncidentPlayer {
         what_if
             .or_else(|| Some(under_way?.1.so_far()))
             .or_else(|| self.stored.clone().filter(|_| session.commands().is_empty()))
-            .unwrap_or_else(|| {
-                IncidentRun::new(self.incident, session.scenario(), session.samples_ahead())
-            })
+            .unwrap_or_else(|| self.simulated(session))
+    }
+
+    fn simulated(&self, session: &Session) -> IncidentRun {
+        let samples = session.samples_ahead();
+        match self.repairs.as_ref().and_then(|repairs| repairs.past.as_ref()) {
+            Some(past) if samples.len() <= past.current_sample() => past.clone(),
+            _ => IncidentRun::new(self.incident, session.scenario(), samples),
+        }
     }
 
     /// Returns the next combination of alternative scenarios (what-ifs) that the screen needs and
@@ -275,6 +323,32 @@ impl Lab {
     pub(crate) fn tell_briefly(&mut self, is_brief: bool) {
         if let Some(player) = self.incident.shown_mut() {
             player.is_brief = is_brief;
+        }
+    }
+
+    /// Leaves the story for the service graph, and selects the failing part if nothing is selected.
+    pub(in crate::tui) fn park_incident(&mut self) {
+        if self.aim == Selection::Nothing
+            && let Some(player) = self.incident.shown_mut()
+        {
+            player.opened_on = failing_part(&self.session);
+            self.aim = player.opened_on.map_or(Selection::Nothing, Selection::Member);
+        }
+        self.incident.swap();
+    }
+
+    /// Returns whether something is selected, other than by `park_incident`.
+    pub(in crate::tui) fn has_own_selection(&self) -> bool {
+        let given = self.incident.player().and_then(|player| player.opened_on);
+        self.aim != Selection::Nothing && Some(self.aim) != given.map(Selection::Member)
+    }
+
+    /// Returns from the service graph to the story.
+    pub(in crate::tui) fn resume_incident(&mut self) {
+        self.incident.swap();
+        self.aim = Selection::Nothing;
+        if let Some(player) = self.incident.shown_mut() {
+            player.opened_on = None;
         }
     }
 
@@ -380,6 +454,13 @@ impl Lab {
             }
             SeekTarget::PreviousStep => {
                 Some(here.previous(&run, is_whole).unwrap_or_else(|| opening(0)))
+            }
+            SeekTarget::Opening
+                if player.compared_what_ifs.is_empty()
+                    && let Some(repairs) = &player.repairs =>
+            {
+                let at = repairs.sample().min(last);
+                (at <= run.current_sample()).then(|| opening(at + 1))
             }
             SeekTarget::Opening
                 if player.compared_what_ifs.is_empty() && player.typed_settings.is_none() =>

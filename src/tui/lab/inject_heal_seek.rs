@@ -7,7 +7,7 @@
 use super::Lab;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::assessment::FaultEffect;
-use crate::lab::{Fault, FaultStatus, Kind, RunCommand, Seek, Session};
+use crate::lab::{Fault, FaultStatus, Kind, Origin, RunCommand, Seek, Session};
 use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, ProcessState, Span};
 use crate::tui::views::view_inputs::Selection;
@@ -126,8 +126,13 @@ impl Lab {
     pub fn heal_all(&mut self) -> Option<String> {
         self.mark = None;
         let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
-        let ids: Vec<FaultId> = active.map(|(fault, _)| fault.id).collect();
-        self.heal_faults(&ids).or_else(|| Some("all faults are healed".to_owned()))
+        // The harm of an incident's own faults outlives them.
+        let is_incident = self.repairable_incident().is_some();
+        let healed = active.filter(|(fault, _)| !is_incident || fault.origin == Origin::Hand);
+        let ids: Vec<FaultId> = healed.map(|(fault, _)| fault.id).collect();
+        let message =
+            if is_incident { "Your own faults are healed." } else { "all faults are healed" };
+        self.heal_faults(&ids).or_else(|| Some(message.to_owned()))
     }
 
     /// Carries out the second half of a crash-recovery fault whose node has crashed already, and says

@@ -23,6 +23,9 @@ pub(in crate::tui) struct ManualState {
     pub scroll: isize,
     /// Whether the latest action was to deliver one message of a script's line.
     pub is_single_step: bool,
+    /// Whether the clock has just been started for a user who left a slide. In earlier releases
+    /// they did that themselves, with the key that would now stop it.
+    pub(super) was_just_started: bool,
     pub(super) history: Vec<Before>,
     played_us: u64,
 }

@@ -17,17 +17,21 @@ mod experiments;
 pub(crate) mod explained;
 mod fault_targeting;
 mod follower;
+mod from_slide;
 pub(crate) mod incident_player;
 mod inject_heal_seek;
+mod latent_fault;
 pub mod lesson_controller;
 pub(crate) mod lesson_ending;
 mod manual;
 mod narrator;
+mod nudge;
 mod panes;
 pub mod playback_speed;
 pub(crate) mod questions;
 mod recap;
 pub mod remedy_search;
+pub(crate) mod repair;
 mod saved;
 pub(crate) mod setting_form;
 pub mod status_line;
@@ -61,7 +65,7 @@ use crate::lab::subject::Subject;
 use crate::lab::{Fault, FaultStatus, Kind, Origin, RUN_MAX, Session, incidents};
 use crate::oracles::Severity;
 use crate::oracles::{Finding, Signal};
-use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Span, WorldSnapshot};
+use crate::sim::{Address, EventId, Instant, Span, WorldSnapshot};
 use crate::talks::format::Homework;
 use crate::tui::lab::explained::Explanations;
 use crate::tui::lab::incident_player::{IncidentMode, IncidentPlayer};
@@ -155,6 +159,7 @@ pub struct Lab {
     pub(super) why: Explanations,
     pacing: Pacing,
     tour_progress: experiments::TourProgress,
+    trigger_search: latent_fault::TriggerSearch,
     /// The time that a jump into the future has yet to reach.
     pub(super) jump: Option<Instant>,
     pub(super) limits: RecordingLimits,
@@ -208,6 +213,7 @@ impl Lab {
             why: Explanations::default(),
             pacing: Pacing::default(),
             tour_progress: experiments::TourProgress::default(),
+            trigger_search: latent_fault::TriggerSearch::default(),
             jump: None,
             limits: RecordingLimits { attribution_events: u64::MAX, horizon: None, end: None },
             beside: TalkRuns::default(),
@@ -318,6 +324,7 @@ impl Lab {
             || self.inquiry.is_some()
             || self.attribution.is_busy()
             || self.seeks_help()
+            || self.seeks_trigger()
             || self.waits_for_other()
             || self.has_incident_work()
     }
@@ -357,6 +364,7 @@ impl Lab {
         self.advance_analysis(out_of_time);
         self.play(real_us, out_of_time);
         self.look_ahead_to_goal(out_of_time);
+        self.search_trigger();
         // One slice is done even in a full frame, or playback at full speed would starve the reruns.
         while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
             self.limits.attribution_events -= ATTRIBUTION_SLICE;
@@ -477,10 +485,7 @@ impl Lab {
 
     /// Returns the leader with the highest epoch among the nodes that are not down.
     pub fn leader(&self) -> Option<Address> {
-        let leads =
-            |node: &&NodeSnapshot| node.glance.role.leads() && node.life != ProcessState::Down;
-        let leaders = self.scene.nodes.iter().filter(leads);
-        leaders.max_by_key(|node| node.glance.epoch).map(|node| node.address)
+        self.scene.leader()
     }
 
     /// Returns the digit keys of the fault classes that the user has injected, in this run or

@@ -6,12 +6,13 @@
 use super::Lab;
 use super::follower::READING_US;
 use crate::causes::attribution::{Blame, Blames};
-use crate::lab::Origin;
 use crate::lab::following::{Forecast, Shot};
 use crate::lab::text::fault_descriptions::lasts;
 use crate::lab::tour::Tour;
 use crate::lab::walkthrough::{Occasion, Walkthrough};
-use crate::sim::{FaultId, Instant, Span};
+use crate::sim::script::Sentence;
+use crate::sim::script::directive::Cue;
+use crate::sim::{FaultId, Input, Instant, Span};
 use crate::tui::overview::focus::{Narration, Stage};
 
 /// The time for the last event's sentence, and then for the way to the verdict.
@@ -115,19 +116,25 @@ impl Narrator {
     }
 }
 
+fn only_moves_clock(input: &Input) -> bool {
+    Cue::of(input).is_some_and(|cue| {
+        matches!(cue.sentence, Sentence::Stop | Sentence::Resume | Sentence::Wait(_))
+    })
+}
+
 impl Lab {
     /// Returns the latest fault or repair, if a walkthrough may follow it.
     fn latest(&self) -> Option<Latest> {
         let tour = Tour::of(&self.session)?;
         let occasion = Occasion::latest(&self.session)?;
         // A scenario with other settings has a point of its own, and a recording has little time.
-        let is_plain =
-            occasion.fault.origin == Origin::Hand || tour.has_default_settings(&self.session);
+        let is_plain = occasion.fault.is_users() || tour.has_default_settings(&self.session);
         let has_time = self.limits.end.is_none() || self.session.journal().len() == 1;
         if !is_plain || !has_time {
             return None;
         }
-        let is_overtaken = self.session.past_inputs().last()?.at > occasion.at;
+        let mut later = self.session.past_inputs().iter().filter(|timed| timed.at > occasion.at);
+        let is_overtaken = later.any(|timed| !only_moves_clock(&timed.input));
         Some(Latest { occasion, branch: self.session.branch().to_owned(), is_overtaken })
     }
 

@@ -7,4 +7,5 @@ pub mod modal_prompts;
 pub mod palette;
 pub(crate) mod protocol_menu;
 mod screen_keys;
+pub(crate) mod setting_history;
 pub mod share_token;

@@ -371,6 +371,9 @@ fn draw_input(
             _ if context.front.scope() == Scope::Manual => {
                 "type a sentence, such as: n2 times out, or a setting, such as: nodes=4"
             }
+            Some(Ok(_)) if context.has_earlier_settings => {
+                "type a search or a setting, or press Up for an earlier setting"
+            }
             Some(Ok(_)) => "type a lesson, outage, scenario, term, action or setting (name=value)",
             _ => "type a lesson, outage, scenario, term or action",
         };

@@ -9,7 +9,7 @@ use super::Context;
 use super::footer::Footer;
 use super::screen::Offer;
 use crate::tui::input::action::{Action, TalkAction};
-use crate::tui::input::command::Command;
+use crate::tui::input::command::{Command, MILESTONES, NUDGES};
 use crate::tui::lab::Lab;
 use crate::tui::lab::build_control_hints::{key_hint, target_key_hint};
 use crate::tui::overview::{Controls, Picture};
@@ -42,6 +42,7 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
     }
     let is_comparing = lab.other.is_some();
     let shows_levels = lab.picture == Picture::ServiceLevels;
+    let repair = lab.repair_offer();
     let keys: [(bool, Command, &str); 12] = [
         (context.presenter.is_some() && !is_comparing, Action::Compare.into(), "what if"),
         (is_comparing, Command::OtherRun, "keep the other"),
@@ -54,19 +55,28 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
         (matches!(lab.picture, Picture::SpaceTime(_)), Action::Picture.into(), "cluster"),
         (lab.watcher.is_some(), Action::Observe.into(), "next point of view"),
         (true, Action::ServiceLevels.into(), if shows_levels { "graph" } else { "service levels" }),
-        (true, Action::Heal.into(), "heal"),
+        (
+            !matches!(repair, Some(Err(_))),
+            Action::Heal.into(),
+            if repair.is_some() { "repair" } else { "heal" },
+        ),
         (true, Action::Run.into(), if lab.running { "pause" } else { "run" }),
         (!lab.running, Action::Next.into(), "step"),
         (true, Action::Why.into(), "why"),
-        (lab.faults.is_empty(), Command::Manual, "manual"),
+        (lab.faults.is_empty() && !lab.expects_start_key(), Command::Manual, "manual"),
     ];
     let (arrows, label) = target_key_hint(context.keymap, &target(lab));
     let target = (arrows, context.theme.tell(label).into_owned());
     let keys = keys.into_iter().filter(|(matters, command, _)| *matters && works(*command));
     let hints =
         keys.filter_map(|(_, it, label)| key_hint(context.hints().names(it).take(1), label));
-    let target = works(Action::Class('1').into()).then_some(target);
+    let has_target = works(Action::Class('1').into());
+    let target = has_target.then_some(target);
     let mut hints: Vec<KeyHint> = target.into_iter().chain(hints).collect();
+    // The keys of a number come first, and leave no room for the target.
+    if lab.dial().is_some() && has_target {
+        hints.rotate_left(1);
+    }
     // A talk's own keys take half of the row, and a paused run must still say how it goes on.
     let run = context.hints().name(Action::Run);
     if context.presenter.is_some() && !lab.running {
@@ -85,16 +95,30 @@ pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
         let what_if = context.key_hints(&[Offer::of(Action::Compare, "what if")]);
         return Footer::new(context, show.hints(lab, context.keymap), what_if);
     }
+    let mut optional = Vec::new();
     let mut keys = if matches!(context.front, Front::Incident(_)) {
         let offers = context.offers();
-        let named =
-            |it: &Offer| key_hint(it.commands.iter().map(|it| context.hints().name(*it)), it.label);
+        let named = |offer: &Offer| {
+            let keys = offer.commands.iter().map(|command| context.hints().name(*command));
+            match offer.commands.len() {
+                ..=2 => key_hint(keys, offer.label),
+                _ => key_hint([context.hints().hint(&offer.commands)].into_iter(), offer.label),
+            }
+        };
         // The help has those that follow the sources.
         let main = offers.split_inclusive(|it| it.commands == [Action::Details.into()]).take(1);
+        let steps = offers.iter().find(|offer| offer.commands == MILESTONES);
+        optional.extend(steps.and_then(named));
         main.flatten().filter_map(named).collect()
     } else {
         lab_keys(context, lab)
     };
+    if lab.dial().is_some() {
+        keys.splice(
+            0..0,
+            key_hint(NUDGES.iter().map(|key| context.hints().name(*key)), "smaller, larger"),
+        );
+    }
     if context.presenter.is_some() {
         let of_talk = [(TalkAction::Next, "next"), (TalkAction::Replay, "back to the talk")];
         let hint = |(action, label)| key_hint([context.keymap.talk_key(action)].into_iter(), label);
@@ -104,7 +128,7 @@ pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
     if lab.guide.as_ref().is_some_and(|lesson| !lesson.leads()) {
         keys.splice(0..0, back(Command::OpenLab, "back to the lesson"));
     }
-    Footer::new(context, keys, Vec::new())
+    Footer::new(context, keys, optional)
 }
 
 /// Collects the controls shown with a run: the key hints, the fault target, the playback status and

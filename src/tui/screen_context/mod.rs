@@ -99,6 +99,8 @@ pub(crate) struct Context<'a> {
     pub stacked: Option<&'a str>,
     /// The home screen's entries for the search, once that has listed them.
     pub places: Option<&'a [Place]>,
+    /// Whether the search can recall a setting.
+    pub has_earlier_settings: bool,
     /// Whether the home screen shows one of its lists.
     pub is_in_home_list: bool,
     pub practice: &'a Practice,

@@ -282,7 +282,7 @@ fn a_slide_is_compared_with_another_protocol_under_the_same_faults() {
 #[test]
 #[ignore = "slow"]
 fn a_crashed_node_restarts_with_or_without_its_disk() {
-    for (what, keys) in [("talk/blocking", "to Blocked F left"), ("", "enter space 1 g 2 s enter")]
+    for (what, keys) in [("talk/blocking", "to Blocked x left"), ("", "enter space 1 g 2 s enter")]
     {
         for (letter, forgets) in [("w", true), ("k", false)] {
             let mut state = visit(what, keys);
@@ -341,7 +341,7 @@ fn the_wheel_scrolls_and_stops_at_the_end() {
         ("oncall-8101", "1 enter d", "more below"),
         ("majority-crash", "space g 9 s enter w up up up", "Why did"),
         ("paxos-adopts", &script, " earlier (PageUp)"),
-        ("talk/assumptions", "to Unsafe F", " earlier ([)"),
+        ("talk/assumptions", "to Unsafe x", " earlier ([)"),
     ] {
         let mut state = visit(what, keys);
         state.size = (80, if hint.contains("earlier") { 32 } else { 24 });

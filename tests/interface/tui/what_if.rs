@@ -381,7 +381,7 @@ fn a_stopped_clock_names_the_key_that_starts_it() {
     for size in [(80, 24), (100, 30), (120, 36)] {
         let mut state = open("talk/blocking", "pagedown pagedown");
         state.size = size;
-        press(&mut state, "F");
+        press(&mut state, "x");
         shows(&mut state, ["Press m to start it.", "m run", "= what if"]);
         press(&mut state, "space");
         assert!(words(&mut state).contains("or press m to let it run"));
@@ -396,7 +396,13 @@ fn an_incident_ends_by_offering_its_what_ifs() {
     let mut state = open("facebook-2021", "end");
     shows(
         &mut state,
-        ["What would have helped? Press =", "= what if", "adds gray", "3  The repair"],
+        [
+            "o compares these classes",
+            "o compare classes",
+            "= what if",
+            "adds gray",
+            "3  The repair",
+        ],
     );
     assert!(play(&mut state, "d").contains("unnoticed wrong responses"));
     assert!(play(&mut state, "esc =").contains("DNS stays up"));
@@ -435,7 +441,7 @@ fn a_timeout_that_the_script_forces_is_not_passed_off_as_the_timers() {
 #[ignore = "slow"]
 fn a_slides_lines_are_taken_back_one_at_a_time() {
     let mut state = slide("talk/blocking", "Blocked");
-    play(&mut state, "F backspace backspace");
+    play(&mut state, "x backspace backspace");
     assert_eq!(own(&state).faults().len(), 1);
     // Without the rule that crashes the coordinator, the write commits.
     play(&mut state, "backspace space");
@@ -466,7 +472,7 @@ fn a_third_liar_can_join_the_two_that_seven_nodes_tolerate() {
 #[ignore = "slow"]
 fn a_paused_slide_and_a_slide_of_a_what_if_keep_their_context() {
     let mut state = slide("talk/silence", "Gray");
-    press(&mut state, "F");
+    press(&mut state, "x");
     shows(&mut state, ["Press Space to start it."]);
     assert!(play(&mut state, "1").contains("Space run"));
     let mut state = slide("talk/facebook-2021", "What if");

@@ -69,6 +69,10 @@ pub(super) fn may_go_on_in_other_run(context: &Context<'_>) -> Result<(), Text> 
     lab.continuation_refusal().map_or(Ok(()), Err)
 }
 
+pub(super) fn has_dial(context: &Context<'_>) -> Result<(), Text> {
+    require(run(context)?.dial().is_some(), "No number is being compared. Open a comparison first.")
+}
+
 pub(super) fn answered(context: &Context<'_>) -> Result<(), Text> {
     in_lab(context)?;
     require(lesson(context).is_none_or(|it| !it.asks_question()), "Answer the question first.")
@@ -104,7 +108,8 @@ pub(super) fn has_target(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn has_fault(context: &Context<'_>) -> Result<(), Text> {
-    require(run(context)?.has_fault(), "There is no fault to heal.")
+    let lab = run(context)?;
+    require(lab.has_fault() || lab.heals_by_repair(), "There is no fault to heal.")
 }
 
 pub(super) fn has_findings(context: &Context<'_>) -> Result<(), Text> {
@@ -116,13 +121,14 @@ pub(super) fn has_findings(context: &Context<'_>) -> Result<(), Text> {
 pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
     let lab = run(context)?;
     Err(match &lab.helps {
-        Some(search) if search.best.is_some() => return Ok(()),
-        Some(search) if !search.is_known() => "The fixes are still being tested.",
+        Some(search) if search.best.is_some() || !search.is_known() => return Ok(()),
+        _ if lab.suggested_defence().is_some() => return Ok(()),
         Some(search) if search.said.is_empty() => NO_FIX,
         Some(_) => "No safe fix was confirmed.",
-        None if lab.inquiry.is_some() => "The cause is still being confirmed.",
-        None if lab.has_nothing_to_fix() => "No fault has caused a failure to fix.",
-        None => "Press w to explain a failure and look for a fix.",
+        None if !lab.awaits_fix() && lab.has_nothing_to_fix() => {
+            "No fault has caused a failure to fix."
+        }
+        None => return Ok(()),
     })
 }
 

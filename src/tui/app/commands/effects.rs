@@ -2,7 +2,7 @@
 
 use crate::lab::Replay;
 use crate::lessons::glossary;
-use crate::tui::app::controllers::{navigate_talk, open_home_selection, palette_keys};
+use crate::tui::app::controllers::{navigate_talk, open_home_selection, palette_keys, what_if};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
@@ -48,6 +48,17 @@ pub(super) fn inject(state: &mut State, command: Command) {
         lab.leave_crashed_target();
         message
     });
+}
+
+/// Heals the selected faults or all of them, or repairs an incident.
+pub(super) fn heal(state: &mut State, command: Command) {
+    if state.lab.as_deref().is_some_and(Lab::heals_by_repair) {
+        what_if::repair(state);
+    } else if command == Action::HealAll.into() {
+        change_run(state, &Lab::heal_all);
+    } else {
+        change_run(state, &Lab::heal);
+    }
 }
 
 /// Opens the search, or what was chosen there.

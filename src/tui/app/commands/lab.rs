@@ -1,13 +1,14 @@
 //! The commands of the lab and of the whole program, in the order of the help and the search.
 
 use super::conditions::{
-    answered, has_begun, has_branches, has_fault, has_findings, has_fix, has_moments, has_one_run,
-    has_selection, has_service_levels, has_target, in_lab, is_built_in, is_home,
+    answered, has_begun, has_branches, has_dial, has_fault, has_findings, has_fix, has_moments,
+    has_one_run, has_selection, has_service_levels, has_target, in_lab, is_built_in, is_home,
     may_go_on_in_other_run, may_run, may_skip_ahead, may_step, may_stop_clock, outside_lessons,
     require, run, unlocked,
 };
 use super::{Definition, Keys, Text, define, effects};
 use crate::lab::Seek;
+use crate::lab::what_if::dial::Direction;
 use crate::tui::app::controllers::{
     common_keys, manual, open_explanation, open_full_screen_pages as boards, prompt_keys, what_if,
 };
@@ -71,11 +72,11 @@ pub(crate) static LAB: &[Definition] = &[
         .only(&[outside_lessons, |it| run(it)?.tour().map(drop).ok_or(NO_TOUR)])
         .when(&[|it| run(it)?.next_experiment().map(drop)]).tries(lab::Lab::begin_experiment),
     define(Of(Action::Heal), "heal", "heal", &["0"],
-        "Removes the selected node's faults. Press it twice to remove all faults.")
+        "Removes the selected node's faults, or all if pressed twice. It also repairs an outage.")
         .group(Faults).on(LAB_AND_MANUAL).help(FAULTS, "heal").when(&[unlocked, has_fault])
-        .tries(lab::Lab::heal),
+        .takes(effects::heal),
     define(Of(Action::HealAll), "heal-all", "heal all", &[], "Removes all faults.")
-        .group(Faults).when(&[unlocked, has_fault]).tries(lab::Lab::heal_all),
+        .group(Faults).when(&[unlocked, has_fault]).takes(effects::heal),
     define(Of(Action::Run), "run", "run or pause", &["space", "p"],
         "Runs or pauses the simulation.")
         .group(Time).on(&[Lab, Manual, Story, Taxonomy, Table]).help(TIME, "run or pause")
@@ -86,14 +87,20 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Looking).on(LAB_AND_MANUAL).help(FAULTS, "why").when(&[answered, has_findings])
         .does(open_explanation::open),
     define(Of(Action::Remedy), "remedy", "try the suggested fix", &["f"],
-        "Reruns the scenario with the change that `why` found most effective.")
+        "Plays the same run with the change that `why` finds most effective.")
         .group(Looking).on(LAB_AND_MANUAL).help(FAULTS, "try the fix").only(&[outside_lessons])
         .when(&[has_fix])
-        .does(|state| state.discard_run_for(Of(Action::Remedy), open_explanation::rerun_with_fix)),
+        .does(open_explanation::rerun_with_fix),
     define(Of(Action::Compare), "compare", "compare", &["="],
         "Shows a second run side by side, without a fault or with one setting changed.")
         .group(Looking).on(LAB_AND_MANUAL).help(FAULTS, "compare").when(&[answered, has_one_run])
         .does(what_if::open_menu),
+    define(Command::Smaller, "smaller", "smaller number", &["{"],
+        "In a comparison of a number, makes it smaller and redraws the other run.")
+        .help(RUN, "smaller, larger").when(&[has_dial]).does(|state| what_if::nudge(state, Direction::Smaller)),
+    define(Command::Larger, "larger", "larger number", &["}"],
+        "In a comparison of a number, makes it larger and redraws the other run.")
+        .help(RUN, "smaller, larger").when(&[has_dial]).does(|state| what_if::nudge(state, Direction::Larger)),
     define(Command::OtherRun, "other-run", "go on in the other run", &["O"],
         "Leaves a comparison for its changed run, which can then be played, saved and compared.")
         .help(RUN, "go on in the other run").when(&[may_go_on_in_other_run])

@@ -36,7 +36,7 @@ pub(crate) static TALK: &[Definition] = &[
     talk(TalkAction::Results, "talk-results", &["v"], "Shows or hides the votes as bars.")
         .when(&[|it| require(it.presenter.and_then(Presenter::votes).is_some(), "No votes are counted.")]),
     talk(TalkAction::Experiment, "talk-experiment", &["x"],
-        "Starts an experiment, in which you can select nodes, step and inject faults."),
+        "Opens the slide's run as it stands, with its clock stopped, to send single messages."),
 ];
 
 /// A row without an effect acts on a screen's private state, so that screen offers it and carries it out.

@@ -86,7 +86,7 @@ fn leave_view(state: &mut State) {
         lab.event = None;
     } else if lab.focus != Pane::Grid {
         lab.focus = Pane::Grid;
-    } else if lab.aim != Selection::Nothing {
+    } else if lab.has_own_selection() {
         (lab.aim, lab.mark) = (Selection::Nothing, None);
         let key = state.keymap.key(Action::Back);
         state.say(format!("The target is reset. Press {key} again to leave."));
@@ -159,7 +159,7 @@ pub(crate) fn open_lab(state: &mut State) {
             drive_lesson::perform(state, Command::OpenLab);
         }
         Front::Exercise(..) => state.say(NOT_NOW),
-        Front::Slide(..) => navigate_talk::perform(state, TalkAction::Experiment),
+        Front::Slide(..) => navigate_talk::open_lab(state),
         Front::Incident(_) => leave_incident(state),
         Front::Lab(lab) if lab.shows_only_overview() => state.say("This is the lab."),
         Front::Lab(_) => state.lab.iter_mut().for_each(|lab| lab.show_overview()),
@@ -174,7 +174,7 @@ fn leave_incident(state: &mut State) {
     if !lab.catch_up_with_story() {
         return state.say(crate::tui::incident::BEHIND);
     }
-    lab.incident.swap();
+    lab.park_incident();
     lab.running = false;
     lab.refresh();
     let back = state.keymap.key(Action::Back);
@@ -186,7 +186,7 @@ fn return_to_incident(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     lab.leave_manual();
     lab.show_overview();
-    lab.incident.swap();
+    lab.resume_incident();
     lab.running = false;
     lab.refresh();
 }

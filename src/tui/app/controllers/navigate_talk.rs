@@ -56,6 +56,18 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
     }
 }
 
+/// Leaves a slide for the ordinary lab. A script's run opens in manual mode, as it always does.
+pub(crate) fn open_lab(state: &mut State) {
+    perform(state, TalkAction::Experiment);
+    let Some(lab) = &mut state.lab else { return };
+    let is_open = state.show.as_ref().is_some_and(|show| show.mode == TalkMode::Experiment);
+    if is_open && !lab.session().scenario().is_scripted() {
+        lab.leave_slide();
+        state.toast = None;
+        state.after_run_changed();
+    }
+}
+
 fn name_key_that_runs(state: &mut State) {
     let command = match state.front() {
         Front::Manual(_) => Command::Manual,
@@ -79,7 +91,7 @@ pub(crate) fn experiment_with(state: &mut State, command: Command) {
         && is_uncovered(state)
         && state.show.as_ref().is_some_and(|it| it.deck.is_some())
     {
-        perform(state, TalkAction::Experiment);
+        open_lab(state);
         // The speaker knows what to do next.
         state.toast = None;
     }

@@ -12,7 +12,7 @@ use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::explained::{Explained, WhyCursor};
 use crate::tui::lab::questions::{Question, Questions};
-use crate::tui::lab::remedy_search::RemedySearch;
+use crate::tui::lab::remedy_search::{NO_FIX, RemedySearch};
 
 /// Opens the explanation of the selected error or failure, or else of the subject.
 pub(crate) fn open(state: &mut State) {
@@ -184,6 +184,11 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         Command::HELP | Command::PALETTE => return false,
         Command::Action(it) if select_step(state, it) || jump_to_steepest_rise(state, it) => {}
         Command::BACK | Command::Action(Action::Why) => close(state),
+        Command::Action(Action::Remedy)
+            if command.unavailable_reason(&state.context()).is_none() =>
+        {
+            rerun_with_fix(state);
+        }
         Command::OPEN if state.lab.as_deref().is_some_and(Lab::has_reached_goal) => {
             super::drive_lesson::step(state, Input::Next);
         }
@@ -272,13 +277,50 @@ pub(crate) fn jump_to_steepest_rise(state: &mut State, action: Action) -> bool {
     true
 }
 
-/// Restarts the current run with the most effective fix applied.
+/// Plays the run with the most effective fix. If none has been looked for yet, does that first.
 pub(crate) fn rerun_with_fix(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
-    let Some((session, change)) = lab.with_best_fix() else {
-        return state.say("no fix is known for this failure");
-    };
-    let (name, change) = (lab.name.clone(), change.to_string());
-    state.open_run(Lab::new(session, name));
-    state.say(format!("rerunning from the start with {change}"));
+    if let Some((fixed, change)) = lab.with_best_fix() {
+        let message = format!("This is the same run with {change}.");
+        lab.why.wants_fix = false;
+        return super::what_if::open_changed_run(state, fixed, &message);
+    }
+    let is_known = lab.has_nothing_to_fix() || lab.helps.is_some() && lab.is_explained_here();
+    if is_known && !lab.awaits_fix() {
+        return show_defence(state);
+    }
+    if !matches!(state.over, Some(Overlay::Why)) {
+        open(state);
+    }
+    if let (Some(Overlay::Why), Some(lab)) = (&state.over, &mut state.lab) {
+        lab.why.wants_fix = true;
+    }
+}
+
+/// Where no change prevents the failure, shows the defence against the fault's class instead.
+fn show_defence(state: &mut State) {
+    let reason = Command::from(Action::Remedy).unavailable_reason(&state.context());
+    if matches!(state.over, Some(Overlay::Why)) {
+        close(state);
+    }
+    let Some(lab) = state.shown_lab() else { return };
+    match lab.suggested_defence() {
+        Some(defence) => _ = lab.open_comparison(&defence),
+        None => state.say(reason.unwrap_or(NO_FIX)),
+    }
+}
+
+/// Opens the fix that the user has asked for, or says that there is none, once the search is over.
+pub(crate) fn open_wanted_fix(state: &mut State) {
+    let is_open = matches!(state.over, Some(Overlay::Why));
+    let Some(lab) = state.shown_lab().filter(|lab| lab.why.wants_fix) else { return };
+    lab.why.wants_fix = is_open && lab.awaits_fix();
+    if !is_open || lab.why.wants_fix {
+        return;
+    }
+    if lab.helps.as_ref().is_some_and(|search| search.best.is_some()) {
+        rerun_with_fix(state);
+    } else {
+        show_defence(state);
+    }
 }

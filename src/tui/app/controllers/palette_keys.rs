@@ -6,7 +6,7 @@ use super::what_if;
 use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::home::places;
-use crate::tui::input::Key;
+use crate::tui::input::{Code, Key};
 use crate::tui::lab::setting_form::Entry;
 use crate::tui::overlays::palette;
 use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, PaletteRequest};
@@ -48,6 +48,7 @@ pub(crate) fn choose(state: &mut State, place: usize) {
 /// Opens the search with some text in it.
 pub(crate) fn open(state: &mut State, text: &str) {
     state.app_mut().settings = Some(what_if::form(state));
+    state.app_mut().history.leave();
     list_places(state);
     let input = Input::from(text);
     state.cover(Overlay::Palette(Palette { input, found: Vec::new(), selected: 0 }));
@@ -113,8 +114,28 @@ pub fn find(state: &State, query: &str) -> Vec<Item> {
     palette::search(&state.context(), query)
 }
 
+/// Recalls an earlier setting if the key asks for one. Returns whether it has.
+fn recall(state: &mut State, key: Key) -> bool {
+    let Some(Overlay::Palette(palette)) = &state.over else { return false };
+    let text = palette.input.value().to_owned();
+    let recalled = match key.code {
+        // Further down, the key moves through the results.
+        Code::Up if palette.selected == 0 => state.app_mut().history.earlier(&text),
+        Code::Down => state.app_mut().history.later(),
+        _ => None,
+    };
+    let (Some(text), Some(Overlay::Palette(palette))) = (recalled, &mut state.over) else {
+        return false;
+    };
+    palette.input = Input::from(text);
+    true
+}
+
 /// Handles a key press while the search palette is open.
 pub(crate) fn handle_key(state: &mut State, key: Key) {
+    if recall(state, key) {
+        return update(state);
+    }
     let Some(Overlay::Palette(palette)) = &mut state.over else { return };
     match palette.handle_key(key) {
         PaletteRequest::Nothing => {}
@@ -124,6 +145,9 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
             let place = palette.selected;
             complete(state, place);
         }
-        PaletteRequest::Search => update(state),
+        PaletteRequest::Search => {
+            state.app_mut().history.leave();
+            update(state);
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! Handles keys in a prompt and applies the answer.
 
+use crate::lab::what_if::dial::Direction;
 use crate::lessons::progress::REASON_CHARS_MAX;
 use crate::sim::{Instant, Span};
 use crate::tui::app;
@@ -19,6 +20,14 @@ const INPUT_LEN_MAX: usize = REASON_CHARS_MAX;
 /// Handles a command in a list prompt.
 fn handle_list_command(state: &mut State, command: Option<Command>) {
     let Some(Overlay::Prompt(prompt)) = &mut state.over else { return };
+    if let Some(key @ (Command::Smaller | Command::Larger)) = command
+        && let Prompt::Other { items, selected } = prompt
+        && let Some(row) = items.get(*selected).cloned()
+    {
+        let direction =
+            if key == Command::Smaller { Direction::Smaller } else { Direction::Larger };
+        return what_if::nudge_row(state, &row, direction);
+    }
     let (count, selected) = match prompt {
         Prompt::Branch { items, selected } => (items.len(), selected),
         Prompt::Other { items, selected } => (items.len(), selected),

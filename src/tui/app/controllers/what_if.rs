@@ -2,6 +2,9 @@
 
 use super::{navigate_talk, open_explanation, palette_keys};
 use crate::causes::RunVariant;
+use crate::lab::incidents::Obstacle;
+use crate::lab::what_if::dial::{Dial, Direction};
+use crate::lab::what_if::settings::Settings;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
@@ -40,6 +43,50 @@ pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, place: usize) {
     }
 }
 
+/// Makes the number of the open comparison smaller or larger.
+pub(crate) fn nudge(state: &mut State, direction: Direction) {
+    if let Some(dial) = state.lab.as_deref().and_then(Lab::dial).cloned() {
+        turn(state, &dial, direction);
+    }
+}
+
+/// Compares the run with the next value of the number in a row of the menu.
+pub(super) fn nudge_row(state: &mut State, row: &RunVariant, direction: Direction) {
+    let Some(lab) = state.lab.as_deref() else { return };
+    let settings = Settings::of(lab.session());
+    let present =
+        unfinished_setting(row).and_then(|text| settings.named(text.trim_end_matches('=')));
+    match present.and_then(|own| Dial::of(&format!("{} = {}", own.name, settings.number(own)))) {
+        Some(dial) => turn(state, &dial, direction),
+        None => state.say("This row has no number to change."),
+    }
+}
+
+fn turn(state: &mut State, dial: &Dial, direction: Direction) {
+    let Some(lab) = &mut state.lab else { return };
+    let Some(turned) = lab.turned(dial, direction) else {
+        let way = if direction == Direction::Smaller { "smaller" } else { "larger" };
+        return state.say(format!("The run accepts nothing {way} than {}.", dial.setting()));
+    };
+    let note = turned
+        .partner
+        .as_ref()
+        .map(|partner| format!("{} also needs {partner}.", turned.setting()));
+    state.over = None;
+    if lab.incident.shown().is_some() {
+        let Some(mut changed) = lab.incident_with(turned) else { return state.say(GONE) };
+        // One key still leads back to the run from before all the changes.
+        if let Some(earlier) = lab.take_earlier() {
+            changed.keep_earlier(earlier);
+        }
+        state.open_run(changed);
+    } else if lab.compare_dial(turned).is_none() {
+        state.say(GONE);
+    } else if let Some(note) = note {
+        state.say(note);
+    }
+}
+
 /// Reads the settings of the run in front, or says why there are none to change.
 pub(super) fn form(state: &State) -> Result<SettingForm, &'static str> {
     let lab = match state.front() {
@@ -70,6 +117,7 @@ pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
     let is_valid =
         |form: &mut Result<SettingForm, _>| form.as_ref().is_ok_and(SettingForm::is_valid);
     let Some(Ok(form)) = state.app_mut().settings.take_if(is_valid) else { return };
+    state.app_mut().history.add(entry.all);
     state.close_overlay();
     if matches!(state.over, Some(Overlay::Why)) {
         open_explanation::close(state);
@@ -96,14 +144,42 @@ pub(crate) fn continue_in_other_run(state: &mut State) {
     }
 }
 
-fn open_changed_run(state: &mut State, changed: Lab, message: &str) {
+/// Replaces an incident's run with one that is repaired at this moment, or says why it cannot be.
+pub(crate) fn repair(state: &mut State) {
+    let Some(lab) = state.lab.as_deref() else { return };
+    match lab.repair_offer() {
+        Some(Ok(offer)) => {
+            let message = format!("You {}.", offer.repair.does);
+            let is_parked = lab.incident.is_parked();
+            let Some(repaired) = lab.repaired(offer) else { return };
+            replace_run(state, repaired);
+            // The story says so itself.
+            if is_parked {
+                state.say(message);
+            }
+        }
+        Some(Err(Obstacle::UnderWay)) => state.say("That repair is under way already."),
+        Some(Err(Obstacle::Stated(reason))) => state.say(reason),
+        None => {}
+    }
+}
+
+/// Opens a changed copy of the run. Returns whether the earlier one is kept: in a talk, the way
+/// back leads to the slide.
+fn replace_run(state: &mut State, changed: Lab) -> bool {
     let earlier = state.lab.take();
     state.open_run(changed);
-    // In a talk, the way back leads to the slide.
     let (Some(lab), Some(earlier), None) = (&mut state.lab, earlier, &state.show) else {
-        return state.say(message);
+        return false;
     };
     lab.keep_earlier(earlier);
+    true
+}
+
+pub(super) fn open_changed_run(state: &mut State, changed: Lab, message: &str) {
+    if !replace_run(state, changed) {
+        return state.say(message);
+    }
     let back = state.keymap.key(Action::Back);
     state.say(format!("{message} {back} returns to the earlier one."));
 }

@@ -5,6 +5,7 @@
 
 mod activation_tests;
 mod claims;
+mod classroom;
 mod diagrams;
 mod following_tests;
 mod frame;

@@ -37,7 +37,8 @@ fn progress(lab: &Lab) -> Option<String> {
         Some(progress) => ("Confirming the cause", progress),
         None => ("Testing fixes", search?.progress()),
     };
-    Some(format!("{task}: rerun {done} of {of}"))
+    let then = if lab.why.wants_fix { ". The best fix will open." } else { "" };
+    Some(format!("{task}: rerun {done} of {of}{then}"))
 }
 
 fn draw_details(context: &Context<'_>, lab: &Lab, body: Rect, canvas: &mut Canvas<'_>) {
@@ -303,9 +304,6 @@ mod tests {
         assert!(!search.said.is_empty(), "{search:?}");
         assert!(search.best.is_some(), "{:?}", search.said);
         app::update(&mut state, Action::Remedy);
-        // Rerunning with the fix would discard the current unsaved run, so a prompt asks for
-        // confirmation. Press Enter to confirm.
-        app::input(&mut state, crate::tui::input::Code::Enter);
         let lab = state.lab.as_ref().expect("another run is open");
         assert!(lab.running && lab.session.clock() == crate::sim::Instant::ZERO);
         assert_eq!(lab.session.scenario().faults.len(), 1, "the rerun has the same fault");

@@ -1,18 +1,22 @@
 //! Suggests what to try next: a question, and the key to press to find the answer.
 
+use super::activation_hint::{self, Advice};
 use crate::faults;
 use crate::faults::Target;
+use crate::faults::classes::gray;
 use crate::lab::tour::{Comparison, Experiment};
 use crate::tui::input::{command::Command, keymap::Keymap};
 
 use crate::lab::Origin;
 use crate::lab::assessment::{AssessedFault, State};
+use crate::lab::incidents::Repair;
 use crate::lab::text::statements::stale_leader_question;
 use crate::oracles::{Finding, Subject};
 use crate::sim::FaultId;
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::overview::summary::RunSummary;
+use crate::tui::widgets::styled_row::capitalised;
 
 /// The faults to suggest, in order, as (number key that injects the failure class, prompt). A `#`
 /// in the prompt is replaced with the fault's target.
@@ -62,6 +66,9 @@ pub(crate) enum TourStep {
     /// The same after the repair of a fault of the user's own choice.
     WatchRepair(FaultId),
     Heal,
+    Activate(Advice),
+    /// The run is an incident. It has the repair that is possible now, if any.
+    Repair(Option<&'static Repair>),
     Recover,
     Compare(&'static Comparison),
     /// The run has become unsafe or has not recovered, and its comparison has been seen.
@@ -102,6 +109,15 @@ pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Ke
                 keymap.key(Action::Heal),
                 format!("Heal {} to go on, or first press {why} for an explanation.", it.fault.id),
             )
+        }
+        (Some(TourStep::Activate(advice)), _) => {
+            return activation_hint::hint(advice, selected, keymap);
+        }
+        (Some(TourStep::Repair(Some(repair))), _) => {
+            (keymap.key(Action::Heal), format!("{}. What changes?", capitalised(&repair.does)))
+        }
+        (Some(TourStep::Repair(None)), _) => {
+            return untried_class(summary, selected, &|action| keymap.key(action));
         }
         (Some(TourStep::Recover), Some(it)) => {
             (String::new(), format!("{} is healed. The next experiment follows.", it.fault.id))
@@ -245,6 +261,10 @@ fn untried_class(
         '2' if !has_roles && !is_service_graph => "Crash and restart #. What does it still know?",
         '7' if summary.assessment.cluster.voting.is_none() => SERVICE_PROMPTS[7].1,
         _ => asks,
+    };
+    let selected = match &summary.gray_target {
+        Some(server) if digit == gray::GRAY.digit => server,
+        _ => selected,
     };
     let leader = leaders.iter().find(|leader| *selected == Target::Node(leader.address));
     let target = match (selected, leader) {

@@ -11,6 +11,7 @@ use super::footer::next_step_hint::TourStep;
 use crate::causes::attribution::Blames;
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_summary::*;
+use crate::faults::Target;
 use crate::lab::assessment::{self, AssessedFault, Assessment, ErrorKind, WAITING_MIN, properties};
 use crate::lab::following::Topic;
 use crate::lab::session::diagram::Diagram;
@@ -76,6 +77,8 @@ pub struct RunSummary<'a> {
     /// Whether this is one of two compared runs, and the lab has a verdict on the first.
     pub(crate) is_judged: bool,
     pub(crate) tour_step: Option<TourStep>,
+    /// What a gray fault would hit, if the run is the lab's own.
+    pub(crate) gray_target: Option<Target>,
     /// The failure classes that the user has tried before restarting.
     pub(crate) tried_classes: &'a [&'static str],
     /// The request that its client's line shows in the picture of an earlier step.
@@ -150,6 +153,7 @@ impl<'a> RunSummary<'a> {
             shows_monitor: false,
             is_judged: false,
             tour_step: None,
+            gray_target: None,
             tried_classes: &[],
             request: None,
             topic: None,

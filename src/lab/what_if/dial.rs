@@ -1,0 +1,196 @@
+//! Makes the number of a comparison smaller or larger, one round value at a time.
+
+use super::settings::Settings;
+use crate::lab::scenario::overrides;
+use crate::sim::Span;
+
+/// The round values of a count, a share or a factor. A setting refuses those that it cannot take.
+const NUMBERS: [f64; 39] = [
+    0.0, 0.01, 0.02, 0.05, 0.1, 0.2, 0.3, 0.5, 0.7, 0.9, 1.0, 2.0, 3.0, 4.0, 5.0, 6.0, 7.0, 8.0,
+    9.0, 10.0, 12.0, 15.0, 20.0, 30.0, 50.0, 100.0, 200.0, 500.0, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4,
+    1e5, 2e5, 5e5, 1e6, 2e6,
+];
+/// The round durations, in milliseconds.
+const MILLIS: [u64; 22] = [
+    0, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 30_000, 60_000,
+    120_000, 300_000, 600_000, 1_800_000, 3_600_000,
+];
+/// How many refused values in a row are skipped. That gets a count from 1 past the fractions to 0.
+const REFUSALS_MAX: usize = 10;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Direction {
+    Smaller,
+    Larger,
+}
+
+/// The number that a comparison changes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Dial {
+    path: String,
+    value: String,
+    /// The comparison's other settings. They stay, unless one is about the partner.
+    fixed: Vec<String>,
+    /// A duration that has to change too, for the value to be valid, as a setting.
+    pub partner: Option<String>,
+}
+
+impl Dial {
+    /// Takes the first of the comma-separated settings that has a number.
+    pub fn of(text: &str) -> Option<Dial> {
+        let mut fixed: Vec<String> =
+            overrides::settings(text).map(|setting| setting.trim().to_owned()).collect();
+        let is_number = |setting: &String| {
+            overrides::parts(setting).is_ok_and(|(_, value)| Value::read(value).is_some())
+        };
+        let own = fixed.remove(fixed.iter().position(is_number)?);
+        let (path, value) = overrides::parts(&own).ok()?;
+        Some(Dial { path: path.to_owned(), value: value.to_owned(), fixed, partner: None })
+    }
+
+    /// Returns the setting itself, without the others.
+    pub fn setting(&self) -> String {
+        format!("{} = {}", self.path, self.value)
+    }
+
+    /// Returns all the settings, as `--set` takes them.
+    pub fn text(&self) -> String {
+        let partner = self.partner.as_deref().map(path_of);
+        let kept = self.fixed.iter().filter(|fixed| Some(path_of(fixed)) != partner);
+        let mut all = vec![self.setting()];
+        all.extend(kept.cloned());
+        all.extend(self.partner.clone());
+        all.join(", ")
+    }
+
+    /// Returns the next value that the run accepts and does not have already. If a duration is
+    /// refused, one of the `partners` may move with it, as a heartbeat does with a timeout.
+    pub fn turned(
+        &self,
+        direction: Direction,
+        settings: &Settings,
+        partners: &[&str],
+    ) -> Option<Dial> {
+        let own = settings.find(&self.path).and_then(|own| Value::read(&own.value));
+        let values = Value::read(&self.value)?.steps(direction);
+        for value in
+            values.into_iter().filter(|value| Some(value) != own.as_ref()).take(REFUSALS_MAX)
+        {
+            let dial = Dial { value: value.text(), partner: None, ..self.clone() };
+            if settings.check(&dial.text()).is_ok() {
+                return Some(dial);
+            }
+            if let Value::Duration { .. } = value
+                && let Some(dial) = dial.with_partner(settings, partners)
+            {
+                return Some(dial);
+            }
+        }
+        None
+    }
+
+    /// Finds the least change to one of the `partners` that makes this value valid.
+    fn with_partner(&self, settings: &Settings, partners: &[&str]) -> Option<Dial> {
+        let own = settings.find(&self.path)?;
+        let direction = match (Value::read(&self.value)?, Value::read(&own.value)?) {
+            (Value::Duration { least, .. }, Value::Duration { least: was, .. }) if least < was => {
+                Direction::Smaller
+            }
+            _ => Direction::Larger,
+        };
+        let others = partners.iter().filter(|name| **name != own.name);
+        for partner in others.filter_map(|name| settings.named(name)) {
+            let Some(value @ Value::Duration { .. }) = Value::read(&partner.value) else {
+                continue;
+            };
+            for step in value.steps(direction) {
+                let partner = Some(format!("{} = {}", partner.name, step.text()));
+                let dial = Dial { partner, ..self.clone() };
+                if settings.check(&dial.text()).is_ok() {
+                    return Some(dial);
+                }
+            }
+        }
+        None
+    }
+}
+
+fn path_of(setting: &str) -> &str {
+    overrides::parts(setting).map_or(setting, |(path, _)| path)
+}
+
+#[derive(Clone, Debug, PartialEq)]
+enum Value {
+    /// A plain number, or one with a unit such as `/s`.
+    Number { amount: f64, unit: String },
+    /// A duration, or a range of them. A clock's jump may have a sign, which stays.
+    Duration { sign: String, least: Span, most: Option<Span> },
+}
+
+impl Value {
+    fn read(text: &str) -> Option<Value> {
+        let text = text.trim_matches('"');
+        let (amount, unit) = text.split_at(text.find('/').unwrap_or(text.len()));
+        if let Ok(amount) = amount.parse::<f64>() {
+            return amount.is_finite().then(|| Value::Number { amount, unit: unit.to_owned() });
+        }
+        let unsigned = text.trim_start_matches(['-', '+']);
+        let sign = text[..text.len() - unsigned.len()].to_owned();
+        let (least, most) = match unsigned.split_once("..") {
+            Some((least, most)) => (least, Some(Span::parse(most).ok()?)),
+            None => (unsigned, None),
+        };
+        Some(Value::Duration { sign, least: Span::parse(least).ok()?, most })
+    }
+
+    fn text(&self) -> String {
+        match self {
+            Value::Number { amount, unit } => format!("{amount}{unit}"),
+            Value::Duration { sign, least, most: None } => format!("{sign}{least}"),
+            Value::Duration { least, most: Some(most), .. } => format!("{least}..{most}"),
+        }
+    }
+
+    /// Lists the round values in a direction, the nearest first.
+    fn steps(&self, direction: Direction) -> Vec<Value> {
+        match self {
+            Value::Number { amount, unit } => {
+                let sign = if *amount < 0.0 { -1.0 } else { 1.0 };
+                let steps = beyond(&NUMBERS, amount.abs(), direction).into_iter();
+                // Adding zero turns a negative zero into a plain one.
+                steps
+                    .map(|step| Value::Number { amount: sign * step + 0.0, unit: unit.clone() })
+                    .collect()
+            }
+            Value::Duration { sign, least, most } => {
+                // A range keeps its proportions. One that begins at zero goes by its end.
+                let base = most.filter(|_| *least == Span::ZERO).unwrap_or(*least);
+                let steps = beyond(&MILLIS.map(Span::millis), base, direction).into_iter();
+                let value = |step: Span| {
+                    let least = if most.is_some() { scaled(*least, step, base) } else { step };
+                    let most = most.map(|most| scaled(most, step, base));
+                    Value::Duration { sign: sign.clone(), least, most }
+                };
+                steps.map(value).collect()
+            }
+        }
+    }
+}
+
+/// Lists the steps past `here`, the nearest first.
+fn beyond<T: Copy + PartialOrd>(steps: &[T], here: T, direction: Direction) -> Vec<T> {
+    let steps = steps.iter().copied();
+    match direction {
+        Direction::Smaller => steps.rev().filter(|step| *step < here).collect(),
+        Direction::Larger => steps.filter(|step| *step > here).collect(),
+    }
+}
+
+/// Multiplies a duration by `to / from`, and rounds it to whole milliseconds.
+fn scaled(span: Span, to: Span, from: Span) -> Span {
+    if from == Span::ZERO {
+        return to;
+    }
+    let micros = u128::from(span.0) * u128::from(to.0) / u128::from(from.0);
+    Span(u64::try_from(micros.div_ceil(1_000) * 1_000).unwrap_or(u64::MAX))
+}

@@ -1,0 +1,115 @@
+//! A slide leads to the ordinary lab, with the slide's own cluster.
+
+use super::Lecturer;
+use crate::lab::Session;
+use crate::share::share;
+use crate::sim::{ProcessState, Role};
+use crate::talks::{Phase, TALKS, TalkPosition};
+use crate::tui::app::controllers::navigate_talk;
+use crate::tui::screen_context::builtin_content;
+use crate::tui::screen_context::front::Front;
+
+fn on_slide(talk: &str, slide: &str) -> Lecturer {
+    let mut lecturer = Lecturer::at(builtin_content::open_talk(talk).expect("it is built in"));
+    let beats = &lecturer.0.show.as_ref().expect("a talk").talk.beats;
+    let index = beats.iter().position(|beat| beat.name == slide).expect("such a slide");
+    navigate_talk::stand(&mut lecturer.0, TalkPosition::stands(index));
+    lecturer
+}
+
+fn nodes(session: &Session) -> Vec<(ProcessState, Role, u64)> {
+    let nodes = session.scene().nodes;
+    nodes.iter().map(|node| (node.life, node.glance.role, node.glance.epoch)).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_slide_opens_in_a_running_lab_and_one_key_returns() {
+    for name in share(TALKS.iter().map(|(name, _)| *name)) {
+        let mut lecturer = Lecturer::at(builtin_content::open_talk(name).expect("it is built in"));
+        let stops: Vec<_> = lecturer.0.show.as_ref().expect("a talk").talk.stops().collect();
+        for stop in stops.into_iter().filter(|stop| stop.phase != Phase::Opens) {
+            navigate_talk::stand(&mut lecturer.0, stop);
+            let slide = lecturer.screen();
+            let before = nodes(lecturer.session());
+            // A message that the slide holds back arrives when the clock starts.
+            let is_settled = lecturer.session().waiting().is_empty();
+            lecturer.press("F");
+            let place = format!("{name} {stop:?}");
+            assert!(matches!(lecturer.0.front(), Front::Lab(_) | Front::Incident(_)), "{place}");
+            if lecturer.session().scenario().services().is_none() {
+                assert!(!is_settled || nodes(lecturer.session()) == before, "{place}");
+                assert!(!lecturer.session().scenario().monitors.is_empty(), "{place}");
+                assert!(lecturer.lab().running, "{place}");
+            }
+            lecturer.press("r");
+            assert_eq!(lecturer.screen(), slide, "{place}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_gray_fault_on_a_slide_has_its_monitor_steps_verdict_and_defence() {
+    // A digit needs no `F` before it, and the `m` that used to start the clock does no harm.
+    for (talk, slide, keys) in
+        [("assumptions", "raft", "F5⏎"), ("assumptions", "raft", "Fm5⏎"), ("silence", "calm", "5⏎")]
+    {
+        let mut lecturer = on_slide(talk, slide);
+        lecturer.press(keys);
+        let screens = lecturer.watch();
+        for text in ["monitor", " 1. ", " 2. ", "Degraded, but safe", "health checks are real"] {
+            assert!(screens.contains(text), "{talk}: no `{text}`");
+        }
+        lecturer.press("=⏎");
+        lecturer.wait();
+        lecturer.sees("the monitor raises no alarm");
+        lecturer.sees("an alarm after");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_fix_plays_to_its_verdict_without_a_question() {
+    // The key waits for the search, and starts it if `w` has not.
+    for keys in ["wf", "f"] {
+        let mut lecturer = on_slide("assumptions", "raft");
+        lecturer.press("F7r");
+        lecturer.watch();
+        lecturer.0.toast = None;
+        lecturer.sees("Compare with the nodes in three zones");
+        lecturer.press(keys);
+        lecturer.wait();
+        assert!(lecturer.0.over.is_none(), "{keys}: {}", lecturer.screen());
+        lecturer.sees("spread over three zones");
+        assert!(lecturer.watch().contains("wins term 2"), "{keys}");
+        lecturer.sees("Tolerated");
+        lecturer.press("r");
+        assert!(matches!(lecturer.0.front(), Front::Slide(..)), "{keys}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn outside_a_talk_the_run_before_the_fix_is_kept() {
+    let mut lecturer = Lecturer::in_lab("steady");
+    lecturer.press("8d");
+    lecturer.skip(4_000);
+    let digest = lecturer.session().digest();
+    lecturer.press("wf");
+    lecturer.wait();
+    assert!(lecturer.0.over.is_none() && lecturer.session().commands().is_empty());
+    lecturer.press("⎋");
+    assert_eq!(lecturer.session().digest(), digest);
+}
+
+#[test]
+#[ignore = "slow"]
+fn without_a_fix_the_key_shows_the_defence_of_the_class() {
+    let mut lecturer = Lecturer::in_lab("steady");
+    lecturer.press("9⏎");
+    lecturer.watch();
+    lecturer.press("f");
+    lecturer.wait();
+    lecturer.sees("with a bulkhead");
+}

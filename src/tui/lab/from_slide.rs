@@ -1,0 +1,57 @@
+//! Turns the run of a slide into one like any other in the lab.
+
+use super::Lab;
+use crate::lab::tour::Tour;
+use crate::lab::{RunCommand, Session};
+use crate::sim::script::Sentence;
+use crate::sim::{ProcessState, Role};
+
+impl Lab {
+    /// Lets the run of a slide go on by itself, under the eye of a monitor.
+    pub(crate) fn leave_slide(&mut self) {
+        self.cue = None;
+        if self.session.scenario().services().is_some() {
+            self.running = self.incident.shown().is_none();
+            return self.refresh();
+        }
+        let mut session = with_monitor(&self.session).unwrap_or_else(|| self.session.clone());
+        session.name_as_in_lab();
+        let was_stopped = session.is_directed();
+        if was_stopped {
+            session.apply(RunCommand::say(&Sentence::Resume));
+        }
+        let earlier_classes = std::mem::take(&mut self.earlier_classes);
+        *self = Lab { earlier_classes, ..Lab::new(session, self.name.clone()) };
+        self.manual.was_just_started = was_stopped;
+    }
+
+    /// Returns whether the key of manual mode may be meant to start the clock, which runs already.
+    pub(crate) fn expects_start_key(&self) -> bool {
+        self.manual.was_just_started && self.running && !self.has_unsaved_actions()
+    }
+
+    /// Like `expects_start_key`, and makes the next press of that key count.
+    pub(crate) fn absorb_start_key(&mut self) -> bool {
+        let is_expected = self.expects_start_key();
+        self.manual.was_just_started = false;
+        is_expected
+    }
+}
+
+/// Repeats a run with the monitor of its protocol's default cluster. Returns `None` if it has a
+/// monitor already, or if the pings have changed the state of a node.
+fn with_monitor(slide: &Session) -> Option<Session> {
+    let mut scenario = slide.scenario().clone();
+    if !scenario.monitors.is_empty() || scenario.clients() == 0 {
+        return None;
+    }
+    scenario.monitors = Tour::find(scenario.protocol.entry().name)?.monitors().to_vec();
+    scenario.check().ok()?;
+    let mut run = slide.repeated_in(scenario, slide.clock());
+    run.advance_to(slide.clock(), u64::MAX);
+    (states(&run) == states(slide)).then_some(run)
+}
+
+fn states(run: &Session) -> Vec<(ProcessState, Role)> {
+    run.scene().nodes.iter().map(|node| (node.life, node.glance.role)).collect()
+}

@@ -1,0 +1,48 @@
+//! Compares the run with the next smaller or larger value of a number.
+
+use super::Lab;
+use super::incident_player::SeekTarget;
+use crate::lab::walkthrough::VERDICT_PERIOD;
+use crate::lab::what_if::dial::{Dial, Direction};
+use crate::lab::what_if::numbers;
+use crate::lab::what_if::settings::Settings;
+use crate::sim::Instant;
+
+impl Lab {
+    /// Returns the number of the comparison that is shown, if it has one.
+    pub(crate) fn dial(&self) -> Option<&Dial> {
+        let is_shown = match self.incident.shown() {
+            Some(player) => player.compared_what_ifs.is_empty(),
+            None => self.other.is_some(),
+        };
+        self.compared.dial.as_ref().filter(|_| is_shown)
+    }
+
+    /// Returns the dial after one step, unless the run accepts no value in that direction.
+    pub(crate) fn turned(&self, dial: &Dial, direction: Direction) -> Option<Dial> {
+        let partners = numbers::protocol_paths(&self.session.scenario().protocol);
+        dial.turned(direction, &Settings::of(&self.session), &partners)
+    }
+
+    /// Opens the comparison for a dial, at a time by which the change has had an effect.
+    pub(crate) fn compare_dial(&mut self, dial: Dial) -> Option<()> {
+        self.compare_settings(&Settings::of(&self.session), &dial.text())?;
+        self.compared.dial = Some(dial);
+        let since = self.faults.last().map_or(Instant::ZERO, |(fault, _)| fault.at);
+        let due = since + VERDICT_PERIOD;
+        let may_skip = self.user_controls_time() && !self.is_stopped() && !self.session.in_past();
+        if may_skip && self.jump.is_none() && due > self.session.clock() {
+            self.jump = Some(due);
+        }
+        Some(())
+    }
+
+    /// Returns the incident with the dial's value, at the same moment.
+    pub(crate) fn incident_with(&self, dial: Dial) -> Option<Lab> {
+        let mut lab = self.changed_incident(&Settings::of(&self.session), &dial.text())?;
+        lab.incident.shown_mut()?.pending_seek = Some(SeekTarget::Sample(self.shown_sample()));
+        lab.compared.dial = Some(dial);
+        lab.running = self.running;
+        Some(lab)
+    }
+}
