@@ -121,7 +121,7 @@ fn path_of(setting: &str) -> &str {
 
 #[derive(Clone, Debug, PartialEq)]
 enum Value {
-    /// A plain number, or one with a unit such as `/s`.
+    /// A plain number, or one with a unit such as `/s`. A percentage is kept as a fraction.
     Number { amount: f64, unit: String },
     /// A duration, or a range of them. A clock's jump may have a sign, which stays.
     Duration { sign: String, least: Span, most: Option<Span> },
@@ -130,6 +130,12 @@ enum Value {
 impl Value {
     fn read(text: &str) -> Option<Value> {
         let text = text.trim_matches('"');
+        if let Some(percent) = text.strip_suffix('%') {
+            return Some(Value::Number {
+                amount: percent.trim().parse::<f64>().ok()? / 100.0,
+                unit: "%".to_owned(),
+            });
+        }
         let (amount, unit) = text.split_at(text.find('/').unwrap_or(text.len()));
         if let Ok(amount) = amount.parse::<f64>() {
             return amount.is_finite().then(|| Value::Number { amount, unit: unit.to_owned() });
@@ -145,6 +151,7 @@ impl Value {
 
     fn text(&self) -> String {
         match self {
+            Value::Number { amount, unit } if unit == "%" => format!("{:.0}%", amount * 100.0),
             Value::Number { amount, unit } => format!("{amount}{unit}"),
             Value::Duration { sign, least, most: None } => format!("{sign}{least}"),
             Value::Duration { least, most: Some(most), .. } => format!("{least}..{most}"),

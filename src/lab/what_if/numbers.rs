@@ -38,7 +38,11 @@ pub(crate) fn main(session: &Session, faults: &[&AssessedFault]) -> Vec<Number> 
         Some(_) => &[],
         None => of_protocol(&session.scenario().protocol),
     };
-    let common = [("nodes", "number of nodes"), ("network.latency", "message delay")];
+    let common = [
+        ("nodes", "number of nodes"),
+        ("network.latency", "message delay"),
+        ("network.loss", "share of lost messages"),
+    ];
     for (path, title) in own.iter().chain(&common) {
         numbers.push(Number { path: (*path).to_owned(), title: (*title).to_owned() });
     }

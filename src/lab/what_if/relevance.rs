@@ -17,6 +17,8 @@ use crate::workloads::Probe;
 
 /// A monitor whose checks are frequent enough to notice that some requests fail.
 const DEEP_MONITOR: &str = "monitors = [(probe: Deep, interval: \"200ms\", failure_threshold: 2)]";
+/// A monitor that watches the clients' own error rate, and so notices even a rare failure.
+const ANOMALY_MONITOR: &str = "monitors = [(probe: Anomaly)]";
 
 const COORDINATOR: Address = Address::Node(1);
 
@@ -226,13 +228,29 @@ fn concerns_faulty_service(text: &str, fault: &AssessedFault, scenario: &Scenari
     })
 }
 
-/// Returns the change that gives a cluster a deep health check, if that is meant for the fault and
-/// no monitor has one.
-pub(crate) fn deep_health_check(fault: &AssessedFault, scenario: &Scenario) -> Option<Change> {
-    let has_one = scenario.monitors.iter().any(|monitor| monitor.probe == Probe::Deep);
+/// Returns the change that gives a cluster a monitor with a deep health check or with anomaly
+/// detection, if that is meant for the fault and no monitor has it.
+fn better_monitor(probe: Probe, fault: &AssessedFault, scenario: &Scenario) -> Option<Change> {
+    let has_one = scenario.monitors.iter().any(|monitor| monitor.probe == probe);
     let is_wanted =
-        detects(Probe::Deep, fault.fault.spec.inner()) && !has_one && scenario.services().is_none();
-    is_wanted.then(|| Change::Setting(DEEP_MONITOR.to_owned()))
+        detects(probe, fault.fault.spec.inner()) && !has_one && scenario.services().is_none();
+    let setting = if probe == Probe::Deep { DEEP_MONITOR } else { ANOMALY_MONITOR };
+    is_wanted.then(|| Change::Setting(setting.to_owned()))
+}
+
+/// Lists the monitors that could notice a gray fault, each with its name in the menu.
+pub(crate) fn monitors_against(
+    faults: &[&AssessedFault],
+    scenario: &Scenario,
+) -> Vec<(&'static str, Change)> {
+    let mut rows = Vec::new();
+    for (probe, name) in
+        [(Probe::Deep, "with a deep health check"), (Probe::Anomaly, "with anomaly detection")]
+    {
+        let change = faults.iter().find_map(|fault| better_monitor(probe, fault, scenario));
+        rows.extend(change.map(|change| (name, change)));
+    }
+    rows
 }
 
 /// Returns the fault that a mechanism needs, if the run neither has nor schedules one.

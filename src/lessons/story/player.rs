@@ -105,6 +105,12 @@ impl Turn {
         &if is_before { &self.before } else { &self.after }.runs[0].session
     }
 
+    /// Lists the runs with their titles, before or after the choice that was played.
+    pub fn sessions(&self, is_before: bool) -> Vec<(String, Session)> {
+        let runs = if is_before { &self.before } else { &self.after };
+        runs.runs.iter().map(|run| (run.recorder.title.clone(), run.session.clone())).collect()
+    }
+
     /// Lists every run, before and after the choice that was played.
     pub(super) fn runs(&self) -> impl Iterator<Item = &Run> {
         self.before.runs.iter().chain(&self.after.runs)

@@ -33,7 +33,6 @@ use crate::sim::script::directive::{self, Payload};
 
 /// The headline of a question that no slide has led up to.
 const PREDICT: &str = "PREDICT";
-const NEW_RUN: &str = "NEW RUN";
 
 /// The texts of one slide, with their markup.
 #[derive(Clone, Debug, Default)]
@@ -86,6 +85,8 @@ pub(crate) struct Shown {
     pub frames: Vec<Picture>,
     pub cast: Vec<Member>,
     pub session: Session,
+    /// The runs that it shows side by side, with their titles. The first is `session`.
+    pub runs: Vec<(String, Session)>,
 }
 
 impl Shown {
@@ -146,6 +147,7 @@ impl Deck {
                     frames,
                     cast: Vec::new(),
                     session,
+                    runs: Vec::new(),
                 };
             }
         };
@@ -166,6 +168,7 @@ impl Deck {
             frames: turn.frames.clone(),
             cast: story.steps[turn.place.0].cast.clone(),
             session,
+            runs: turn.sessions(is_asking),
         };
         if !is_asking {
             return shown;
@@ -175,14 +178,14 @@ impl Deck {
         let before = before.filter(|_| !points && !is_new);
         if before.is_some() && is_empty_diagram(&turn.subject) && !slide.continues {
             let earlier = self.show(TalkPosition::stands(stop.beat - 1));
-            let (frames, Shown { question, session, .. }) =
+            let (frames, Shown { question, session, runs, .. }) =
                 (vec![earlier.picture().clone()], shown);
-            return Shown { new_run: None, question, frames, session, ..earlier };
+            return Shown { new_run: None, question, frames, session, runs, ..earlier };
         }
         let (headline, sentence) = match before.filter(|_| slide.continues) {
             Some(it) => (&*it.headline, &it.caption),
             None if slide.headline.is_empty() => ("", &slide.context),
-            None => (if is_new { NEW_RUN } else { PREDICT }, &slide.context),
+            None => (PREDICT, &slide.context),
         };
         headline.clone_into(&mut shown.headline);
         shown.sentence = Phrase::of(sentence, &turn.subject);

@@ -108,7 +108,10 @@ pub(crate) fn perform(state: &mut State, command: Command) {
     if let Some(reason) = command.unavailable_reason(&state.context()) {
         // Pressing the heal key twice heals all faults. If the first press left no faults, the
         // second is unavailable, but report it as a success rather than an error.
-        return state.say(if healed_before { "All faults are healed." } else { reason });
+        return state.say(match &state.lab {
+            Some(lab) if healed_before => lab.all_healed(),
+            _ => reason,
+        });
     }
     let command = if healed_before { Action::HealAll.into() } else { command };
     command.run(state);

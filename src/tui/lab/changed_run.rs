@@ -94,10 +94,8 @@ impl Lab {
         {
             description = format!("{description} ({real} of the outage)");
         }
-        if let Some(repairs) = &earlier.repairs {
-            description = format!("{}, {description}", repairs.title(incident));
-        }
-        player.repairs = None;
+        player.repairs =
+            earlier.repairs.as_ref().map(|repairs| repairs.beside(Some(description.clone())));
         player.typed_settings = Some(description);
         player.pending_seek = Some(SeekTarget::Opening);
         lab.compared.dial = Dial::of(text);

@@ -6,7 +6,6 @@ use crate::causes::RunVariant;
 use crate::lab::Change;
 use crate::lab::assessment::{AssessedFault, Assessment};
 use crate::lab::session::same_targets::for_rerun;
-use crate::lab::walkthrough::Measure;
 use crate::lab::what_if::relevance::{self, Prerequisite};
 use crate::lab::what_if::{numbers, settings::Settings};
 use crate::mechanisms::{SafetyRole, safety_role};
@@ -82,13 +81,10 @@ impl Lab {
         let run = if has_active || !self.session.in_past() { run } else { Assessment::of(&end) };
         let faults = faults_in_question(&run);
         let mut rows = Vec::from_iter(suggestion.map(|own| (Group::WhatIf, variant_of(own))));
-        if suggestion.is_none_or(|own| own.measure != Some(Measure::Alarm))
-            && let Some(change) = faults
-                .iter()
-                .find_map(|fault| relevance::deep_health_check(fault, self.session.scenario()))
-        {
-            let name = "with a deep health check".to_owned();
-            rows.push((Group::Defences, RunVariant::Named(name, change)));
+        for (name, change) in relevance::monitors_against(&faults, self.session.scenario()) {
+            if suggestion.is_none_or(|own| own.name != name) {
+                rows.push((Group::Defences, RunVariant::Named(name.to_owned(), change)));
+            }
         }
         let settings = Settings::of(&self.session);
         for number in numbers::main(&self.session, &faults[..faults.len().min(FAULTS_MAX)]) {

@@ -173,10 +173,10 @@ impl IncidentPlayer {
         let own = self.applied.1.iter().flatten().filter(|_| self.compared_what_ifs.is_empty());
         let changes = self.compared_what_ifs.iter().chain(own).map(|it| &incident.what_ifs[*it]);
         match changes.collect::<Vec<_>>()[..] {
-            [] if let Some(repairs) = &self.repairs => repairs.opening(incident),
             [] if let Some(settings) = &self.typed_settings => {
                 format!("This is the same day with {settings}.")
             }
+            [] if let Some(repairs) = &self.repairs => repairs.opening(incident),
             [] => incident.opening.as_ref().map_or(&incident.summary, |it| &it.says).clone(),
             [only] => only.description(),
             ref all => all.iter().map(|it| &*it.says).collect::<Vec<_>>().join(" "),
@@ -190,13 +190,7 @@ impl IncidentPlayer {
             return Some(incident.what_if_titles(&self.compared_what_ifs));
         }
         if let Some(repairs) = &self.repairs {
-            let own = repairs.title(incident);
-            return Some(
-                repairs
-                    .other_changes
-                    .as_ref()
-                    .map_or(own.clone(), |other| format!("{other}, {own}")),
-            );
+            return Some(repairs.title(incident));
         }
         match &self.applied.1 {
             _ if self.typed_settings.is_some() => self.typed_settings.clone(),
@@ -457,6 +451,7 @@ impl Lab {
             }
             SeekTarget::Opening
                 if player.compared_what_ifs.is_empty()
+                    && player.typed_settings.is_none()
                     && let Some(repairs) = &player.repairs =>
             {
                 let at = repairs.sample().min(last);

@@ -130,9 +130,16 @@ impl Lab {
         let is_incident = self.repairable_incident().is_some();
         let healed = active.filter(|(fault, _)| !is_incident || fault.origin == Origin::Hand);
         let ids: Vec<FaultId> = healed.map(|(fault, _)| fault.id).collect();
-        let message =
-            if is_incident { "Your own faults are healed." } else { "all faults are healed" };
-        self.heal_faults(&ids).or_else(|| Some(message.to_owned()))
+        self.heal_faults(&ids).or_else(|| Some(self.all_healed().to_owned()))
+    }
+
+    /// Says that the last fault is healed, which does not end an incident.
+    pub(crate) fn all_healed(&self) -> &'static str {
+        match self.incident.player() {
+            None => "All faults are healed.",
+            Some(_) if self.repairable_incident().is_some() => "Your own faults are healed.",
+            Some(_) => "No fault is left. Healing undoes neither a command nor the harm done.",
+        }
     }
 
     /// Carries out the second half of a crash-recovery fault whose node has crashed already, and says

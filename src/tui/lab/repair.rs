@@ -30,6 +30,11 @@ impl Repairs {
         (!made.is_empty()).then_some(Repairs { made, other_changes: None, past: None })
     }
 
+    /// Returns the same repairs, for a run with these other changes.
+    pub fn beside(&self, other_changes: Option<String>) -> Repairs {
+        Repairs { made: self.made.clone(), other_changes, past: None }
+    }
+
     /// Returns the last sample before the latest repair.
     pub fn sample(&self) -> usize {
         self.made.iter().map(|(_, at)| sample_at(*at)).max().unwrap_or(0)
@@ -42,11 +47,13 @@ impl Repairs {
         join_with_and(&self.made.iter().map(each).collect::<Vec<_>>(), "and")
     }
 
-    /// Names them in a few words.
+    /// Names them, and the run's other changes, in a few words.
     pub fn title(&self, incident: &Incident) -> String {
-        match self.made.len() {
-            1 => self.list(incident),
-            count => format!("your {count} repairs"),
+        let time = incident.clock.label_at(self.sample());
+        match (&self.other_changes, self.made.len()) {
+            (Some(other), _) => format!("{other}, repaired at {time}"),
+            (None, 1) => self.list(incident),
+            (None, count) => format!("your {count} repairs"),
         }
     }
 
@@ -131,11 +138,7 @@ impl Lab {
             self.session.repeated_in(scenario, at)
         };
         let mut repairs = match earlier.repairs.as_ref().filter(|_| !is_what_if) {
-            Some(own) => Repairs {
-                made: own.made.clone(),
-                other_changes: own.other_changes.clone(),
-                past: None,
-            },
+            Some(own) => own.beside(own.other_changes.clone()),
             None => Repairs { made: Vec::new(), other_changes: earlier.settings(), past: None },
         };
         repairs.made.retain(|(made, _)| !std::ptr::eq(*made, repair));

@@ -71,6 +71,8 @@ pub struct Presenter {
     pub(crate) deck: Option<Deck>,
     /// The deck's slide at `stop`.
     pub(crate) slide: Option<Shown>,
+    /// The index of the slide's run that the speaker has opened in the lab.
+    pub(crate) opened_run: usize,
     /// For how long the slide's motion has played, or `None` once it is over.
     pub(crate) played_us: Option<u64>,
 }
@@ -84,6 +86,7 @@ impl Presenter {
         Presenter {
             deck: talk.deck(),
             slide: None,
+            opened_run: 0,
             played_us: None,
             name,
             talk,
@@ -161,6 +164,7 @@ impl Presenter {
         cue: PlaybackBounds,
     ) -> Lab {
         (self.stop, self.mode) = (stop, TalkMode::Slide);
+        self.opened_run = 0;
         self.show_votes(
             stop.phase == Phase::Begins && self.votes().is_some_and(Votes::are_both_in),
         );
@@ -197,6 +201,14 @@ impl Presenter {
             View::SpaceTime => Picture::SpaceTime(None),
         };
         lab
+    }
+
+    /// Lists the runs of the slide, if it shows several side by side.
+    pub(crate) fn runs(&self) -> &[(String, Session)] {
+        match &self.slide {
+            Some(slide) if slide.runs.len() > 1 => &slide.runs,
+            _ => &[],
+        }
     }
 
     /// Plays the slide's motion for some more time, or begins it. On a map, a request follows it.

@@ -56,6 +56,11 @@ fn a_mistake_is_reported_at_its_line() {
         ("class: Timing", "class: Slowness", "Slowness"),
         (r#"second_is: "1m""#, r#"second_is: "0s""#, "whole number of seconds"),
         (r#"proposed_by: "Post-mortem""#, r#"proposed_by: "Ops""#, "`Ops` isn't a source"),
+        (r#"Heal("slow")"#, r#"Heal("slwo")"#, "`slwo` isn't a fault of the scenario"),
+        (r#"Heal("slow")"#, r#"Undo("db")"#, "`db` isn't a service with a `command`"),
+        (r#"Heal("slow")"#, r#"Actions(["index"])"#, "`index` isn't an action"),
+        (r#"figure: "outage_min""#, r#"figure: "outage""#, "`outage` isn't a figure"),
+        ("no_repair: [(", r#"no_repair: [(when: Fault("slow"), "#, "no default case"),
     ];
     for (from, to, message) in mistakes {
         let (path, line) = changed("wrong-incident.ron", from, to);

@@ -159,9 +159,13 @@ pub(crate) fn open_lab(state: &mut State) {
             drive_lesson::perform(state, Command::OpenLab);
         }
         Front::Exercise(..) => state.say(NOT_NOW),
-        Front::Slide(..) => navigate_talk::open_lab(state),
+        Front::Slide(..) => navigate_talk::open_cluster(state),
         Front::Incident(_) => leave_incident(state),
-        Front::Lab(lab) if lab.shows_only_overview() => state.say("This is the lab."),
+        Front::Lab(lab) if lab.shows_only_overview() => {
+            if !navigate_talk::open_next_run(state) {
+                state.say("This is the lab.");
+            }
+        }
         Front::Lab(_) => state.lab.iter_mut().for_each(|lab| lab.show_overview()),
     }
 }

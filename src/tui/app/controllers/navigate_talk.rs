@@ -8,8 +8,8 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::cast::motion;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
-use crate::tui::lab::PlaybackBounds;
 use crate::tui::lab::incident_player::Page;
+use crate::tui::lab::{Lab, PlaybackBounds};
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::OpenScreen;
 use crate::tui::screen_context::front::Front;
@@ -57,7 +57,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
 }
 
 /// Leaves a slide for the ordinary lab. A script's run opens in manual mode, as it always does.
-pub(crate) fn open_lab(state: &mut State) {
+fn open_lab(state: &mut State) {
     perform(state, TalkAction::Experiment);
     let Some(lab) = &mut state.lab else { return };
     let is_open = state.show.as_ref().is_some_and(|show| show.mode == TalkMode::Experiment);
@@ -66,6 +66,37 @@ pub(crate) fn open_lab(state: &mut State) {
         state.toast = None;
         state.after_run_changed();
     }
+}
+
+/// Like `open_lab`. Of several runs, it opens the first that has a cluster to experiment with.
+pub(crate) fn open_cluster(state: &mut State) {
+    let runs = state.show.as_ref().map_or(&[][..], |show| show.runs());
+    let place = runs.iter().position(|(_, session)| session.scenario().nodes > 1);
+    open_lab(state);
+    open_run_of_slide(state, place.unwrap_or(0));
+}
+
+/// Opens the next of the slide's runs in the lab. Returns whether the slide has several.
+pub(crate) fn open_next_run(state: &mut State) -> bool {
+    let Some(show) = state.show.as_ref().filter(|show| !show.runs().is_empty()) else {
+        return false;
+    };
+    open_run_of_slide(state, (show.opened_run + 1) % show.runs().len());
+    true
+}
+
+fn open_run_of_slide(state: &mut State, place: usize) {
+    let Some(show) = state.show.as_mut().filter(|show| show.mode == TalkMode::Experiment) else {
+        return;
+    };
+    let Some((title, session)) = show.runs().get(place).cloned() else { return };
+    let next = show.runs()[(place + 1) % show.runs().len()].0.clone();
+    show.opened_run = place;
+    let mut lab = Lab::new(session, show.talk.title.clone());
+    lab.leave_slide();
+    state.open_run(lab);
+    let key = state.context().hints().name(Command::OpenLab);
+    state.say(format!("This is the run \"{title}\". {key} opens \"{next}\"."));
 }
 
 fn name_key_that_runs(state: &mut State) {
@@ -91,7 +122,11 @@ pub(crate) fn experiment_with(state: &mut State, command: Command) {
         && is_uncovered(state)
         && state.show.as_ref().is_some_and(|it| it.deck.is_some())
     {
-        open_lab(state);
+        if matches!(command, Command::Action(Action::Class(_) | Action::Inject(..))) {
+            open_cluster(state);
+        } else {
+            open_lab(state);
+        }
         // The speaker knows what to do next.
         state.toast = None;
     }

@@ -20,7 +20,11 @@ pub(crate) fn open_menu(state: &mut State) {
     let Some(lab) = &state.lab else { return };
     let (groups, items): (Vec<_>, Vec<_>) = lab.comparisons().into_iter().unzip();
     // Enter alone takes the hint's suggestion, or else shows what the latest fault has done.
-    let selected = match items.iter().position(|row| matches!(row, RunVariant::Without(..))) {
+    // A slide may have held single messages, which are no faults to its audience.
+    let is_of_class =
+        |id| lab.faults.iter().all(|(fault, _)| fault.id != id || fault.spec.sentence().is_none());
+    let is_removal = |row: &RunVariant| matches!(row, RunVariant::Without(id, _) if state.show.is_none() || is_of_class(*id));
+    let selected = match items.iter().position(is_removal) {
         Some(without) if !lab.has_suggested_comparison() => without,
         _ => 0,
     };

@@ -74,6 +74,12 @@ fn facebooks_backbone_is_back_a_minute_later_and_the_summary_compares_the_days()
 
     lecturer.press("r");
     assert_eq!(lecturer.session().scenario(), day.incident.scenario());
+
+    // So does a run whose setting is typed and nudged afterwards.
+    lecturer.press("g15:44⏎0:resolver.cache.ttl=60s⏎}");
+    lecturer.wait();
+    lecturer.sees("ttl = 2m");
+    lecturer.sees("repaired at 15:44");
 }
 
 #[test]

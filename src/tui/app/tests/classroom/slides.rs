@@ -2,6 +2,7 @@
 
 use super::Lecturer;
 use crate::lab::Session;
+use crate::lab::assessment::Assessment;
 use crate::share::share;
 use crate::sim::{ProcessState, Role};
 use crate::talks::{Phase, TALKS, TalkPosition};
@@ -31,10 +32,13 @@ fn every_slide_opens_in_a_running_lab_and_one_key_returns() {
         for stop in stops.into_iter().filter(|stop| stop.phase != Phase::Opens) {
             navigate_talk::stand(&mut lecturer.0, stop);
             let slide = lecturer.screen();
-            let before = nodes(lecturer.session());
-            // A message that the slide holds back arrives when the clock starts.
-            let is_settled = lecturer.session().waiting().is_empty();
+            let first = lecturer.session().clone();
             lecturer.press("F");
+            let show = lecturer.0.show.as_ref().expect("a talk");
+            let shown = show.runs().get(show.opened_run).map_or(&first, |(_, session)| session);
+            // A message that the slide holds back arrives when the clock starts.
+            let is_settled = shown.waiting().is_empty();
+            let before = nodes(shown);
             let place = format!("{name} {stop:?}");
             assert!(matches!(lecturer.0.front(), Front::Lab(_) | Front::Incident(_)), "{place}");
             if lecturer.session().scenario().services().is_none() {
@@ -112,4 +116,33 @@ fn without_a_fix_the_key_shows_the_defence_of_the_class() {
     lecturer.press("f");
     lecturer.wait();
     lecturer.sees("with a bulkhead");
+}
+
+#[test]
+#[ignore = "slow"]
+fn each_run_of_a_slide_can_be_opened_and_a_cluster_comes_first() {
+    let mut lecturer = on_slide("taxonomy", "crash-stop");
+    for (nodes, title) in [(3, "three servers"), (1, "one server"), (3, "three servers")] {
+        lecturer.press("F");
+        assert_eq!(lecturer.session().scenario().nodes, nodes);
+        lecturer.sees(&format!("This is the run \"{title}\""));
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn anomaly_detection_is_offered_for_a_rare_gray_failure_and_notices_it() {
+    let mut lecturer = Lecturer::in_lab("steady");
+    lecturer.press("5⏎:F1.rate=20%⏎{");
+    lecturer.wait();
+    lecturer.sees("10%");
+    lecturer.press("O");
+    lecturer.skip(8_000);
+    assert!(!lecturer.screen().contains("ALARM"));
+    let rows = lecturer.lab().comparisons();
+    let anomaly = rows.iter().find(|(_, row)| row.to_string() == "with anomaly detection");
+    lecturer.lab().open_comparison(&anomaly.expect("it is offered").1);
+    lecturer.wait();
+    let other = &lecturer.lab().other.as_ref().expect("a comparison").twin.session;
+    assert!(Assessment::of(other).faults[0].noticed_by_monitor().is_some());
 }
