@@ -59,6 +59,18 @@ impl<'a> Evidence<'a> {
         named.chain(subject).collect()
     }
 
+    /// Returns the node that made both of two conflicting decisions, as one may after losing its disk.
+    pub(crate) fn lone_decider(&self) -> Option<Address> {
+        let is_decision = |record: &&&Record| {
+            matches!(record.what, EventKind::Noted(ProtocolEvent::Decided { .. }))
+        };
+        let decisions: Vec<_> = self.records.iter().filter(is_decision).collect();
+        match decisions[..] {
+            [first, second] if first.who == second.who => first.who,
+            _ => None,
+        }
+    }
+
     /// Returns the nodes that the finding is about: those in the evidence, then the subject.
     pub(crate) fn nodes(&self) -> Vec<Address> {
         let Finding { subject, event, .. } = *self.finding;

@@ -8,7 +8,10 @@ use crate::lab::assessment::{
 };
 use crate::lab::tour::Tour;
 use crate::oracles::errors::atomic_commit::in_doubt;
-use crate::oracles::errors::{false_suspicion, integrity, lagging_replica, membership_accuracy};
+use crate::oracles::errors::{
+    agreement, false_suspicion, integrity, lagging_replica, membership_accuracy,
+    state_machine_safety,
+};
 use crate::oracles::failures::{available, durable, latency_slo, linearizable, no_lost_write};
 use crate::oracles::progress::{
     convergence, eventual_accuracy, membership_completeness, strong_completeness,
@@ -34,6 +37,8 @@ pub(crate) struct Verdict<'a> {
     pub has_liar: bool,
     /// An assumption that a fault has broken, if this run has been spared the consequence.
     pub caveat: Option<Assumption>,
+    /// The node that has contradicted itself, if agreement is violated without a second one.
+    pub lone_decider: Option<Address>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,7 +117,15 @@ impl<'a> Verdict<'a> {
         };
         let has_liar =
             run.faults.iter().any(|fault| fault.is_byzantine() && fault.activated.is_some());
-        Some(Verdict { outcome, guarantee, has_liar, caveat })
+        let lone_decider = match outcome {
+            Outcome::Unsafe(finding) | Outcome::AlreadyUnsafe(finding)
+                if properties::is(finding, &[&state_machine_safety::KIND, &agreement::KIND]) =>
+            {
+                run.session.evidence(finding).lone_decider()
+            }
+            _ => None,
+        };
+        Some(Verdict { outcome, guarantee, has_liar, caveat, lone_decider })
     }
 }
 

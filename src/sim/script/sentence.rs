@@ -131,6 +131,10 @@ fn positive(word: &str) -> Option<u32> {
 }
 
 impl Sentence {
+    pub const fn only_moves_clock(&self) -> bool {
+        matches!(self, Sentence::Stop | Sentence::Resume | Sentence::Wait(_))
+    }
+
     /// Reads a sentence in any case. Names keep theirs, because replays store them as written.
     pub fn parse(text: &str) -> Option<Sentence> {
         let written = spelling::words(text);

@@ -108,9 +108,12 @@ pub(crate) fn perform(state: &mut State, command: Command) {
     if let Some(reason) = command.unavailable_reason(&state.context()) {
         // Pressing the heal key twice heals all faults. If the first press left no faults, the
         // second is unavailable, but report it as a success rather than an error.
-        return state.say(match &state.lab {
-            Some(lab) if healed_before => lab.all_healed(),
-            _ => reason,
+        let other_run = controllers::navigate_talk::offer_of_next_run(state);
+        return state.say(match (&state.lab, other_run) {
+            (Some(lab), _) if healed_before => lab.all_healed().to_owned(),
+            // The slide's other run often has the defence.
+            (_, Some(other)) if command == Action::Remedy.into() => format!("{reason} {other}"),
+            _ => reason.to_owned(),
         });
     }
     let command = if healed_before { Action::HealAll.into() } else { command };

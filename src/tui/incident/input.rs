@@ -68,7 +68,7 @@ pub(in crate::tui) fn handle_action(
             message =
                 Some("Nothing has gone wrong yet, so there is nothing to explain.".to_owned());
         }
-        Action::Compare if player.incident.what_ifs.is_empty() => {
+        Action::Compare | Action::Remedy if player.incident.what_ifs.is_empty() => {
             message = Some("This outage has no what-ifs.".to_owned());
         }
         Action::Why | Action::Open if !is_led => toggle_page(lab, Page::Explanation),
@@ -76,7 +76,8 @@ pub(in crate::tui) fn handle_action(
             message = Some("Go back to the baseline to inject a fault.".to_owned());
         }
 
-        Action::Compare => toggle_page(lab, Page::WhatIfs),
+        // An outage's fixes are its what-ifs.
+        Action::Compare | Action::Remedy if !is_led => toggle_page(lab, Page::WhatIfs),
         Action::Observe => toggle_page(lab, Page::ExternalAccount),
         Action::Details => toggle_page(lab, Page::Sources),
         Action::Picture | Action::Zoom => toggle_page(lab, Page::Chart),

@@ -8,6 +8,7 @@ use crate::lab::walkthrough::Verdict;
 use crate::lab::{Fault, Origin, RunCommand};
 use crate::oracles::Finding;
 use crate::sim::Instant;
+use crate::sim::script::directive::Cue;
 use crate::tui::overview::focus::{Narration, Stage};
 use crate::tui::overview::footer::next_step_hint::TourStep;
 use crate::tui::views::view_inputs::Selection;
@@ -90,6 +91,13 @@ impl Lab {
         }
         let tour = Tour::of(&self.session)?;
         let fault = run.faults.last()?;
+        // What a script has forced after the fault may not fit the other run.
+        let mut later = self.session.journal().iter().filter(|timed| timed.at > fault.fault.at);
+        if later
+            .any(|timed| Cue::of(&timed.input).is_some_and(|cue| !cue.sentence.only_moves_clock()))
+        {
+            return None;
+        }
         if self.tour().is_some() && self.counts_as(run, fault, &tour.beyond) {
             return tour.comparison.as_ref();
         }

@@ -250,7 +250,7 @@ impl IncidentPlayer {
     fn simulated(&self, session: &Session) -> IncidentRun {
         let samples = session.samples_ahead();
         match self.repairs.as_ref().and_then(|repairs| repairs.past.as_ref()) {
-            Some(past) if samples.len() <= past.current_sample() => past.clone(),
+            Some(past) if samples.len() <= past.current_sample() + 1 => past.clone(),
             _ => IncidentRun::new(self.incident, session.scenario(), samples),
         }
     }

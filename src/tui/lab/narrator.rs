@@ -10,9 +10,8 @@ use crate::lab::following::{Forecast, Shot};
 use crate::lab::text::fault_descriptions::lasts;
 use crate::lab::tour::Tour;
 use crate::lab::walkthrough::{Occasion, Walkthrough};
-use crate::sim::script::Sentence;
 use crate::sim::script::directive::Cue;
-use crate::sim::{FaultId, Input, Instant, Span};
+use crate::sim::{FaultId, Instant, Span};
 use crate::tui::overview::focus::{Narration, Stage};
 
 /// The time for the last event's sentence, and then for the way to the verdict.
@@ -116,12 +115,6 @@ impl Narrator {
     }
 }
 
-fn only_moves_clock(input: &Input) -> bool {
-    Cue::of(input).is_some_and(|cue| {
-        matches!(cue.sentence, Sentence::Stop | Sentence::Resume | Sentence::Wait(_))
-    })
-}
-
 impl Lab {
     /// Returns the latest fault or repair, if a walkthrough may follow it.
     fn latest(&self) -> Option<Latest> {
@@ -134,7 +127,8 @@ impl Lab {
             return None;
         }
         let mut later = self.session.past_inputs().iter().filter(|timed| timed.at > occasion.at);
-        let is_overtaken = later.any(|timed| !only_moves_clock(&timed.input));
+        let is_overtaken = later
+            .any(|timed| Cue::of(&timed.input).is_none_or(|cue| !cue.sentence.only_moves_clock()));
         Some(Latest { occasion, branch: self.session.branch().to_owned(), is_overtaken })
     }
 

@@ -112,12 +112,17 @@ pub(super) fn lost_entry(context: &Context<'_>, usual: Said) -> Said {
 
 /// Describes a disagreement in a protocol that decides a single value, and so has no log entries.
 pub(super) fn second_value(evidence: &Evidence<'_>) -> Option<String> {
-    Some(match &evidence.chosen.as_ref()?[..] {
+    let Some(chosen) = &evidence.chosen else { return changed_decision(evidence) };
+    Some(match &chosen[..] {
         [first, second] if first != second => {
             format!("{second} was chosen, although {first} had been chosen before")
         }
         _ => "two different values were learned".to_owned(),
     })
+}
+
+pub(super) fn changed_decision(evidence: &Evidence<'_>) -> Option<String> {
+    Some(format!("{} has replaced an entry that it had committed", evidence.lone_decider()?))
 }
 
 /// Names the transaction, because the nodes may long since be busy with others.
@@ -129,7 +134,10 @@ pub(super) fn split_transaction(evidence: &Evidence<'_>) -> Option<String> {
 pub(super) fn conflicting_successes(context: &Context<'_>, usual: Said) -> Said {
     let successes = statements::conflicting_successes(context.session);
     let sequel = successes.map(|it| (true, statements::describe_successes(it, context.values)));
-    Said { sequel, ..usual }
+    let Some(node) = context.evidence.lone_decider() else { return Said { sequel, ..usual } };
+    let question = format!("Why did {node} change a decision?");
+    let statement = format!("{node} decides on another value than it had before");
+    Said { question, statement, sequel }
 }
 
 /// Adds that corrupt values have reached clients, if they have.

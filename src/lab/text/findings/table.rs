@@ -174,6 +174,7 @@ pub(super) static TABLE: &[Wording] = &[
         "Why do the nodes disagree?",
         "{both} decide different values",
     )
+    .with_special_brief(special::changed_decision)
     .with_special_statement(special::conflicting_successes),
     row(
         &unique_prepared_certificate::KIND,

@@ -129,6 +129,10 @@ pub(crate) fn verdict(verdict: Verdict<'_>) -> String {
     let kept = kept(verdict);
     let broken =
         plain(verdict).map_or(for_property(verdict.guarantee).violation, |plain| plain.broken);
+    let broken = match verdict.lone_decider {
+        Some(node) => format!("{node} changed a decision"),
+        None => broken.to_owned(),
+    };
     let is_lucky = verdict.caveat.is_some();
     match verdict.outcome {
         Outcome::Latent(fault) => format!("no effect so far: the run is the same without {fault}"),

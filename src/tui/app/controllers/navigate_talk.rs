@@ -90,13 +90,20 @@ fn open_run_of_slide(state: &mut State, place: usize) {
         return;
     };
     let Some((title, session)) = show.runs().get(place).cloned() else { return };
-    let next = show.runs()[(place + 1) % show.runs().len()].0.clone();
     show.opened_run = place;
     let mut lab = Lab::new(session, show.talk.title.clone());
     lab.leave_slide();
     state.open_run(lab);
+    let other = offer_of_next_run(state).unwrap_or_default();
+    state.say(format!("This is the run \"{title}\". {other}"));
+}
+
+/// Says how to get to the slide's next run, if it has several.
+pub(crate) fn offer_of_next_run(state: &State) -> Option<String> {
+    let show = state.show.as_ref()?;
+    let (title, _) = show.runs().iter().cycle().nth(show.opened_run + 1)?;
     let key = state.context().hints().name(Command::OpenLab);
-    state.say(format!("This is the run \"{title}\". {key} opens \"{next}\"."));
+    Some(format!("{key} opens the slide's run \"{title}\"."))
 }
 
 fn name_key_that_runs(state: &mut State) {

@@ -306,7 +306,10 @@ fn show_defence(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     match lab.suggested_defence() {
         Some(defence) => _ = lab.open_comparison(&defence),
-        None => state.say(reason.unwrap_or(NO_FIX)),
+        None => {
+            let other = super::navigate_talk::offer_of_next_run(state).unwrap_or_default();
+            state.say(format!("{} {other}", reason.unwrap_or(NO_FIX)).trim_end());
+        }
     }
 }
 

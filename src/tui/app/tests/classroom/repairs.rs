@@ -136,3 +136,18 @@ fn the_users_own_fault_is_healed_first_and_stays_in_the_repaired_run() {
     assert_eq!(lecturer.session().commands().len(), 2);
     assert!(figure(&whole_day(&mut lecturer), "served_after_min") < 200.0);
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_repair_in_time_prevents_the_outage_and_retells_no_step() {
+    for (name, keys, measure) in [
+        ("facebook-2021", "⏎⏎⏎⏎⏎⏎0", "served_after_min"),
+        ("github-2018", "⏎⏎⏎0", "stranded_writes"),
+    ] {
+        let mut lecturer = Lecturer::at(builtin_content::open_incident(name).expect("built in"));
+        lecturer.press(keys);
+        assert!(figure(&whole_day(&mut lecturer), measure) < 1.0, "{name}");
+        lecturer.press("⏎");
+        lecturer.sees("models the real day");
+    }
+}

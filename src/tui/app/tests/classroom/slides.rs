@@ -146,3 +146,32 @@ fn anomaly_detection_is_offered_for_a_rare_gray_failure_and_notices_it() {
     let other = &lecturer.lab().other.as_ref().expect("a comparison").twin.session;
     assert!(Assessment::of(other).faults[0].noticed_by_monitor().is_some());
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_single_node_does_not_disagree_with_a_second_one() {
+    let mut lecturer = on_slide("taxonomy", "error");
+    lecturer.press("F");
+    let mut screens = lecturer.watch();
+    lecturer.press("w");
+    lecturer.wait();
+    screens.push_str(&lecturer.screen());
+    assert!(screens.contains("n1 changed a decision"), "{}", lecturer.screen());
+    assert!(!screens.to_lowercase().contains("two nodes"), "{}", lecturer.screen());
+}
+
+#[test]
+#[ignore = "slow"]
+fn without_a_fix_the_key_points_to_the_slides_other_run_or_to_the_what_ifs() {
+    let cases = [
+        ("stable-storage", "opens the slide's run \"stable storage\""),
+        ("idempotency", "opens the slide's run \"retry with an idempotency key\""),
+        ("facebook", "audit works"),
+    ];
+    for (slide, text) in cases {
+        let mut lecturer = on_slide("taxonomy", slide);
+        lecturer.press("Ff");
+        lecturer.wait();
+        lecturer.sees(text);
+    }
+}
