@@ -171,7 +171,10 @@ impl Value {
             }
             Value::Duration { sign, least, most } => {
                 // A range keeps its proportions. One that begins at zero goes by its end.
-                let base = most.filter(|_| *least == Span::ZERO).unwrap_or(*least);
+                let base = match most {
+                    Some(most) if *least == Span::ZERO => *most,
+                    _ => *least,
+                };
                 let steps = beyond(&MILLIS.map(Span::millis), base, direction).into_iter();
                 let value = |step: Span| {
                     let least = if most.is_some() { scaled(*least, step, base) } else { step };

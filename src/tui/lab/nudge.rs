@@ -15,7 +15,7 @@ impl Lab {
             Some(player) => player.compared_what_ifs.is_empty(),
             None => self.other.is_some(),
         };
-        self.compared.dial.as_ref().filter(|_| is_shown)
+        if is_shown { self.compared.dial.as_ref() } else { None }
     }
 
     /// Returns the dial after one step, unless the run accepts no value in that direction.

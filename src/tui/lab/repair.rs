@@ -137,9 +137,9 @@ impl Lab {
         } else {
             self.session.repeated_in(scenario, at)
         };
-        let mut repairs = match earlier.repairs.as_ref().filter(|_| !is_what_if) {
-            Some(own) => own.beside(own.other_changes.clone()),
-            None => Repairs { made: Vec::new(), other_changes: earlier.settings(), past: None },
+        let mut repairs = match &earlier.repairs {
+            Some(own) if !is_what_if => own.beside(own.other_changes.clone()),
+            _ => Repairs { made: Vec::new(), other_changes: earlier.settings(), past: None },
         };
         repairs.made.retain(|(made, _)| !std::ptr::eq(*made, repair));
         repairs.made.push((repair, at));

@@ -59,7 +59,8 @@ fn advised_keys(screen: &str) -> Option<&'static str> {
 #[test]
 #[ignore = "slow"]
 fn no_hint_heals_a_latent_fault_and_its_keys_activate_it() {
-    let (mut advised, mut unadvised) = (0, Vec::new());
+    let mut advised = 0;
+    let mut unadvised = Vec::new();
     for name in share(SCENARIOS) {
         for variant in ('1'..='9').flat_map(action::variants) {
             let mut lecturer = Lecturer::in_lab(name);
