@@ -304,12 +304,11 @@ fn show_defence(state: &mut State) {
         close(state);
     }
     let Some(lab) = state.shown_lab() else { return };
-    match lab.suggested_defence() {
-        Some(defence) => _ = lab.open_comparison(&defence),
-        None => {
-            let other = super::navigate_talk::offer_of_next_run(state).unwrap_or_default();
-            state.say(format!("{} {other}", reason.unwrap_or(NO_FIX)).trim_end());
-        }
+    if let Some(defence) = lab.suggested_defence() {
+        lab.open_comparison(&defence);
+    } else {
+        let other = super::navigate_talk::offer_of_next_run(state).unwrap_or_default();
+        state.say(format!("{} {other}", reason.unwrap_or(NO_FIX)).trim_end());
     }
 }
 
