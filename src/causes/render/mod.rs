@@ -41,7 +41,6 @@ pub(crate) struct Step {
     pub(crate) text: String,
     /// Whether the name says something that the text does not.
     pub(crate) is_term: bool,
-    #[cfg_attr(not(feature = "terminal"), expect(dead_code, reason = "only a report needs it"))]
     pub(crate) is_reaction: bool,
 }
 
