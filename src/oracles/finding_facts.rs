@@ -20,6 +20,8 @@ pub(crate) struct Evidence<'a> {
     /// If the protocol decides a single value, the names of the values that these records show to
     /// be chosen. `None` if it decides a log.
     pub(crate) chosen: Option<Vec<String>>,
+    /// The node that has contradicted its own decision, if no second node had shared that.
+    pub(crate) lone_decider: Option<Address>,
 }
 
 impl<'a> Evidence<'a> {
@@ -29,6 +31,7 @@ impl<'a> Evidence<'a> {
             finding,
             records: finding.evidence.iter().filter_map(|id| record(*id)).collect(),
             chosen: None,
+            lone_decider: None,
         }
     }
 
@@ -57,18 +60,6 @@ impl<'a> Evidence<'a> {
             _ => None,
         };
         named.chain(subject).collect()
-    }
-
-    /// Returns the node that made both of two conflicting decisions, as one may after losing its disk.
-    pub(crate) fn lone_decider(&self) -> Option<Address> {
-        let is_decision = |record: &&&Record| {
-            matches!(record.what, EventKind::Noted(ProtocolEvent::Decided { .. }))
-        };
-        let decisions: Vec<_> = self.records.iter().filter(is_decision).collect();
-        match decisions[..] {
-            [first, second] if first.who == second.who => first.who,
-            _ => None,
-        }
     }
 
     /// Returns the nodes that the finding is about: those in the evidence, then the subject.

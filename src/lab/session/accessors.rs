@@ -141,7 +141,25 @@ impl Session {
         let values = finding.evidence.iter().filter_map(|id| self.chosen_value(*id));
         let names = values.map(|it| self.names().value(it));
         let chosen = self.facts().decides_once.then(|| names.collect());
-        Evidence { chosen, ..Evidence::of(finding, record) }
+        let evidence = Evidence::of(finding, record);
+        Evidence { chosen, lone_decider: self.lone_decider(&evidence.records), ..evidence }
+    }
+
+    /// Returns the node that made both of two conflicting decisions, as one may after losing its
+    /// disk. The evidence cites only the first node to decide, so look for others in the trace.
+    fn lone_decider(&self, evidence: &[&Record]) -> Option<Address> {
+        let decided = |record: &Record| match record.what {
+            EventKind::Noted(ProtocolEvent::Decided { slot, .. }) => Some(slot),
+            _ => None,
+        };
+        let [first, second] = evidence else { return None };
+        let slot = decided(first)?;
+        if decided(second) != Some(slot) || first.who != second.who {
+            return None;
+        }
+        let mut between = (first.id.0..second.id.0).map_while(|id| self.record(EventId(id)));
+        let is_shared = between.any(|it| it.who != first.who && decided(it) == Some(slot));
+        if is_shared { None } else { first.who }
     }
 
     /// Returns the value decided in a record, if the node counted a quorum for it. A node that is

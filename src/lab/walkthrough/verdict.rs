@@ -121,7 +121,7 @@ impl<'a> Verdict<'a> {
             Outcome::Unsafe(finding) | Outcome::AlreadyUnsafe(finding)
                 if properties::is(finding, &[&state_machine_safety::KIND, &agreement::KIND]) =>
             {
-                run.session.evidence(finding).lone_decider()
+                run.session.evidence(finding).lone_decider
             }
             _ => None,
         };

@@ -122,7 +122,7 @@ pub(super) fn second_value(evidence: &Evidence<'_>) -> Option<String> {
 }
 
 pub(super) fn changed_decision(evidence: &Evidence<'_>) -> Option<String> {
-    Some(format!("{} has replaced an entry that it had committed", evidence.lone_decider()?))
+    Some(format!("{} has replaced an entry that it had committed", evidence.lone_decider?))
 }
 
 /// Names the transaction, because the nodes may long since be busy with others.
@@ -134,7 +134,7 @@ pub(super) fn split_transaction(evidence: &Evidence<'_>) -> Option<String> {
 pub(super) fn conflicting_successes(context: &Context<'_>, usual: Said) -> Said {
     let successes = statements::conflicting_successes(context.session);
     let sequel = successes.map(|it| (true, statements::describe_successes(it, context.values)));
-    let Some(node) = context.evidence.lone_decider() else { return Said { sequel, ..usual } };
+    let Some(node) = context.evidence.lone_decider else { return Said { sequel, ..usual } };
     let question = format!("Why did {node} change a decision?");
     let statement = format!("{node} decides on another value than it had before");
     Said { question, statement, sequel }
