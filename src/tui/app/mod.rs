@@ -105,7 +105,11 @@ pub(crate) fn perform(state: &mut State, command: Command) {
         Some(lab) => std::mem::replace(&mut lab.healed_just_now, heals) && heals,
         None => false,
     };
-    if let Some(reason) = command.unavailable_reason(&state.context()) {
+    let refusal = command.unavailable_reason(&state.context());
+    if let (Command::Manual, Some(lab)) = (command, &mut state.lab) {
+        lab.stop_expecting_start_key();
+    }
+    if let Some(reason) = refusal {
         // Pressing the heal key twice heals all faults. If the first press left no faults, the
         // second is unavailable, but report it as a success rather than an error.
         let other_run = controllers::navigate_talk::offer_of_next_run(state);

@@ -30,11 +30,9 @@ impl Lab {
         self.manual.was_just_started && self.running && !self.has_unsaved_actions()
     }
 
-    /// Like `expects_start_key`, and makes the next press of that key count.
-    pub(crate) fn absorb_start_key(&mut self) -> bool {
-        let is_expected = self.expects_start_key();
+    /// Makes the next press of the key of manual mode count.
+    pub(crate) const fn stop_expecting_start_key(&mut self) {
         self.manual.was_just_started = false;
-        is_expected
     }
 }
 

@@ -83,7 +83,8 @@ impl Lab {
     pub(crate) fn selected_faults(&self) -> Vec<FaultId> {
         let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
         let active: Vec<&Fault> = active.map(|(fault, _)| fault).collect();
-        match self.aim {
+        let selection = if self.has_own_selection() { self.aim } else { Selection::Nothing };
+        match selection {
             Selection::Member(node_address) => {
                 let holds = |fault: &&&Fault| self.is_fault_on(fault, node_address);
                 active.iter().filter(holds).map(|fault| fault.id).collect()

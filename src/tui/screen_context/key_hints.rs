@@ -63,7 +63,7 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
         (true, Action::Run.into(), if lab.running { "pause" } else { "run" }),
         (!lab.running, Action::Next.into(), "step"),
         (true, Action::Why.into(), "why"),
-        (lab.faults.is_empty() && !lab.expects_start_key(), Command::Manual, "manual"),
+        (lab.faults.is_empty(), Command::Manual, "manual"),
     ];
     let (arrows, label) = target_key_hint(context.keymap, &target(lab));
     let target = (arrows, context.theme.tell(label).into_owned());

@@ -52,6 +52,11 @@ pub(super) fn may_stop_clock(context: &Context<'_>) -> Result<(), Text> {
     require(run(context)?.cue.is_none(), "This does not work in a talk.")
 }
 
+pub(super) fn expects_no_start_key(context: &Context<'_>) -> Result<(), Text> {
+    let reason = "The clock is running already. Press the key again to stop it.";
+    require(!run(context)?.expects_start_key(), reason)
+}
+
 pub(super) fn outside_lessons(context: &Context<'_>) -> Result<(), Text> {
     let reason = "This does not work in a lesson. Press Backspace to go back a step.";
     require(run(context)?.guide.is_none(), reason)

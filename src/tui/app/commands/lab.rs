@@ -1,10 +1,10 @@
 //! The commands of the lab and of the whole program, in the order of the help and the search.
 
 use super::conditions::{
-    answered, has_begun, has_branches, has_dial, has_fault, has_findings, has_fix, has_moments,
-    has_one_run, has_selection, has_service_levels, has_target, in_lab, is_built_in, is_home,
-    may_go_on_in_other_run, may_run, may_skip_ahead, may_step, may_stop_clock, outside_lessons,
-    require, run, unlocked,
+    answered, expects_no_start_key, has_begun, has_branches, has_dial, has_fault, has_findings,
+    has_fix, has_moments, has_one_run, has_selection, has_service_levels, has_target, in_lab,
+    is_built_in, is_home, may_go_on_in_other_run, may_run, may_skip_ahead, may_step,
+    may_stop_clock, outside_lessons, require, run, unlocked,
 };
 use super::{Definition, Keys, Text, define, effects};
 use crate::lab::Seek;
@@ -122,7 +122,7 @@ pub(crate) static LAB: &[Definition] = &[
     define(Command::Manual, "manual", "manual mode", &["m"],
         "Stops the clock, so that you send each request and message, or starts it again.")
         .on(LAB_AND_MANUAL).help(RUN, "manual mode").only(&[outside_lessons, may_stop_clock])
-        .does(manual::toggle),
+        .when(&[expects_no_start_key]).does(manual::toggle),
     define(Command::Moment, "textbook", "textbook moment", &["b"],
         "Opens this protocol's next textbook moment.")
         .on(LAB_AND_MANUAL).help(RUN, "textbook moment").only(&[outside_lessons, has_moments])

@@ -27,10 +27,6 @@ pub(crate) fn say(state: &mut State, text: &str) {
 }
 
 pub(crate) fn toggle(state: &mut State) {
-    if state.shown_lab().is_some_and(Lab::absorb_start_key) {
-        let key = state.context().hints().name(Command::Manual);
-        return state.say(format!("The clock is running already. Press {key} again to stop it."));
-    }
     change(state, |lab| {
         if lab.is_stopped() { lab.resume() } else { lab.say(&Sentence::Stop.to_string()) }
     });

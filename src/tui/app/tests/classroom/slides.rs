@@ -74,6 +74,17 @@ fn a_gray_fault_on_a_slide_has_its_monitor_steps_verdict_and_defence() {
 
 #[test]
 #[ignore = "slow"]
+fn the_key_that_used_to_start_the_clock_stops_it_when_pressed_again() {
+    let mut lecturer = on_slide("assumptions", "raft");
+    lecturer.press("Fm");
+    lecturer.sees("running already");
+    assert!(!lecturer.lab().is_stopped());
+    lecturer.press("m");
+    assert!(lecturer.lab().is_stopped());
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_fix_plays_to_its_verdict_without_a_question() {
     // The key waits for the search, and starts it if `w` has not.
     for keys in ["wf", "f"] {
