@@ -158,7 +158,7 @@ impl Session {
             return None;
         }
         let mut between = (first.id.0..second.id.0).map_while(|id| self.record(EventId(id)));
-        let is_shared = between.any(|it| it.who != first.who && decided(it) == Some(slot));
+        let is_shared = between.any(|other| other.who != first.who && decided(other) == Some(slot));
         if is_shared { None } else { first.who }
     }
 
