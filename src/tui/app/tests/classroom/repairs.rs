@@ -63,6 +63,9 @@ fn facebooks_backbone_is_back_a_minute_later_and_the_summary_compares_the_days()
     lecturer.sees("under way already");
     let day = whole_day(&mut lecturer);
     assert_eq!([32, 33].map(|minute| day.value("planes", minute) as u8), [0, 2]);
+    lecturer.press("g16:05⏎");
+    lecturer.sees("out-of-band ✓");
+    assert!(!lecturer.screen().contains("on site"), "nobody has got there yet");
     lecturer.press("⇥");
     lecturer.wait();
     lecturer.sees("against 7 h 2 min in the baseline, which models the real day");
