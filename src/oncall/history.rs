@@ -3,10 +3,10 @@
 //! Results are saved as the answers of a lesson named [`PROGRESS_NAME`]. Progress files merge
 //! answers by key, so concurrent instances lose none, and every release can read the file.
 
-use super::Class;
 use super::case::number::{CaseNumber, Level};
 use super::debrief::Debrief;
 use super::marks::{Mark, Marked};
+use super::{Class, System};
 use crate::lessons::LessonProgress;
 use crate::lessons::progress::Answer;
 use crate::sim::collections::Sort;
@@ -20,6 +20,9 @@ const MEMORY: usize = 3;
 /// Right cases in a row that lead to the next level, and wrong ones that lead back.
 const PROMOTE_AFTER: usize = 3;
 const DEMOTE_AFTER: usize = 2;
+
+/// The class of a learner's first case, which is the easiest to find and to repair.
+const FIRST: Class = Class::CrashStop;
 
 /// One case that was played. Only the first play of a case is kept.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -132,12 +135,18 @@ impl History {
     pub fn next_case_among(&self, classes: &[Class], level: Level, salt: u64) -> CaseNumber {
         let latest = self.plays.last().map_or(0, |play| u64::from(play.number.get()));
         let random = mix(mix(salt) ^ mix(latest << 20 | self.plays.len() as u64) ^ level as u64);
+        let is_first = self.plays.is_empty() && level == Level::One;
+        let classes = if is_first && classes.contains(&FIRST) { &[FIRST] } else { classes };
         let weighted: Vec<Class> =
             classes.iter().flat_map(|class| vec![*class; self.weight(*class) as usize]).collect();
         let class = weighted[(random % weighted.len() as u64) as usize];
         let start = (mix(random) % PICKED_MAX) as u32 + 1;
         let mut numbers = (start..).map_while(CaseNumber::new);
-        let fits = |it: &CaseNumber| it.level() == level && it.class() == class;
+        // The guided case has taught the store's dashboard, and not that of the services.
+        let fits = |number: &CaseNumber| {
+            let is_familiar = !is_first || number.system() == System::Store;
+            number.level() == level && number.class() == class && is_familiar
+        };
         let found = numbers.find(|number| fits(number) && !self.has_played(*number));
         found.expect("a progress file cannot hold every case of a class")
     }

@@ -41,6 +41,8 @@ pub(crate) struct Marked {
     pub given: Diagnosis,
     pub mark: Mark,
     pub reason: Reason,
+    /// The classes that were right when the diagnosis was given, with the true one first.
+    pub accepted: Vec<Class>,
 }
 
 /// A diagnosis, with the twins that still looked the same when it was given.
@@ -88,5 +90,10 @@ fn diagnosis(case: &Case, index: usize, (given, twins): &Given) -> Marked {
         (false, true) if is_stale && class == Class::Byzantine => (Mark::TooBroad, reason),
         (false, true) => (Mark::Wrong, reason),
     };
-    Marked { given: *given, mark, reason }
+    let mut accepted = answer.accepted();
+    accepted.retain(|class| {
+        let has_twin = twins.iter().any(|(of, kind)| *of == index && kind.class() == *class);
+        *class == answer.class || Some(*class) == answer.overlap || has_twin
+    });
+    Marked { given: *given, mark, reason, accepted }
 }

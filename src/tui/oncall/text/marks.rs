@@ -1,6 +1,6 @@
 //! The mark for the diagnosis in words.
 
-use super::{clues, diagnosis, names, truth};
+use super::{clues, diagnosis, list, names, truth};
 use crate::oncall::case::Answer;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::marks::{Mark, Marked, Reason};
@@ -38,7 +38,8 @@ const fn meaning(class: Class) -> &'static str {
     }
 }
 
-fn reason(system: System, Marked { given, mark, reason }: &Marked, answer: &Answer) -> String {
+fn reason(system: System, marked: &Marked, answer: &Answer) -> String {
+    let Marked { given, mark, reason, .. } = marked;
     let (said, means) = (capitalised(&diagnosis(system, *given)), meaning(given.class));
     let (title, node) = (capitalised(given.class.title()), system.name(given.node));
     match (mark, reason) {
@@ -70,13 +71,31 @@ fn reason(system: System, Marked { given, mark, reason }: &Marked, answer: &Answ
     }
 }
 
+/// Says that a right diagnosis was one of several, if it was.
+fn alternatives(marked: &Marked) -> Option<String> {
+    if marked.mark != Mark::Right || marked.accepted.len() < 2 {
+        return None;
+    }
+    let classes = list(marked.accepted.iter().map(|class| class.title()), "and");
+    Some(format!("{} are accepted here.", capitalised(&classes)))
+}
+
 pub(super) fn of_diagnosis(debrief: &Debrief) -> Option<Verdict> {
+    let mut has_other_class = false;
+    let mut reasons = Vec::new();
+    for (marked, answer) in debrief.marks.iter().zip(&debrief.case.answers) {
+        has_other_class |= marked.given.class != answer.class;
+        let reason = reason(debrief.case.story.system, marked, answer);
+        reasons.push(match alternatives(marked) {
+            Some(alternatives) => format!("{reason} {alternatives}"),
+            None => reason,
+        });
+    }
     let (word, grade) = match debrief.marks.iter().map(|it| it.mark).max()? {
+        _ if debrief.is_right() && has_other_class => ("ACCEPTED", Grade::Good),
         _ if debrief.is_right() => ("RIGHT", Grade::Good),
         Mark::Wrong => ("WRONG", Grade::Bad),
         _ => ("CLOSE", Grade::Mixed),
     };
-    let marks = debrief.marks.iter().zip(&debrief.case.answers);
-    let reasons = marks.map(|(it, answer)| reason(debrief.case.story.system, it, answer)).collect();
     Some(Verdict { word, grade, reasons })
 }
