@@ -57,7 +57,8 @@ pub(in crate::tui) fn draw_tolerance(
     buf: &mut Buffer,
 ) {
     let area = draw_caption(theme, "Measured with one fault ", area, buf);
-    let mut grid = tolerance_cells::grid(&PROTOCOLS, Strength::OneFault);
+    // A narrow lesson leaves out classes instead of shortening its words.
+    let mut grid = tolerance_cells::grid(&PROTOCOLS, Strength::OneFault, u16::MAX);
     let is_shown = |class: &str| area.width >= WIDE || MAIN_CLASSES.contains(&class);
     grid.headings =
         classes().filter(|it| is_shown(it.name)).map(crate::faults::Class::title).collect();

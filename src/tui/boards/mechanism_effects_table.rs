@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::scrolling_table::Grid;
+use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid};
 use super::tolerance_cells::display_name;
 use crate::experiments::mechanism_effects::{
     Difference, Effect, MechanismRow, Played, Runs, Trend, stored,
@@ -102,6 +102,7 @@ impl Remedies {
             rows: self.mechanism_rows.iter().enumerate().map(row).collect(),
             selected_row: Some(self.selected.0),
             selected_column: self.selected.1,
+            column_width_min: COLUMN_WIDTH_MIN,
         };
         let rows = area.height.saturating_sub(DETAIL_ROWS).max(3).min(grid.height());
         let (top, below) = split_top(area, rows);

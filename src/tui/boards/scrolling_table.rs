@@ -13,36 +13,53 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum width of a column. It leaves room for most results, so that the columns rarely shift as
 /// the cells are filled in.
-const COLUMN_WIDTH_MIN: usize = 8;
+pub(super) const COLUMN_WIDTH_MIN: usize = 8;
 
 /// The contents of a table.
 pub(super) struct Grid {
+    /// The heading of each column, which may have several lines.
     pub(super) headings: Vec<&'static str>,
     /// Each row's label and cells.
     pub(super) rows: Vec<(String, Vec<(StyleRole, String)>)>,
     /// The selected row, if the table has the focus.
     pub(super) selected_row: Option<usize>,
     pub(super) selected_column: usize,
+    pub(super) column_width_min: usize,
 }
 
 impl Grid {
     /// Returns the number of rows needed to show the whole table and the scroll hint.
     pub(super) fn height(&self) -> u16 {
-        self.rows.len() as u16 + 2
+        self.heading_rows() + self.rows.len() as u16 + 1
+    }
+
+    fn heading_rows(&self) -> u16 {
+        self.headings.iter().map(|heading| heading.lines().count()).max().unwrap_or(1) as u16
+    }
+
+    /// Returns the width at which no column is hidden.
+    pub(super) fn width(&self) -> usize {
+        let columns = (0..self.headings.len()).map(|column| self.column_width(column) + 1);
+        self.label_width() + columns.sum::<usize>()
+    }
+
+    fn label_width(&self) -> usize {
+        self.rows.iter().map(|(label, _)| label.width()).max().unwrap_or(0)
     }
 
     /// Draws the headings, the rows around the selection, and a count of what is hidden.
     pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let width = usize::from(area.width);
         let widths: Vec<usize> = (0..self.headings.len()).map(|k| self.column_width(k)).collect();
-        let label = self.rows.iter().map(|(label, _)| label.width()).max().unwrap_or(0);
-        let label = label.min(width.saturating_sub(1 + widths.iter().max().unwrap_or(&0)));
+        let widest = widths.iter().max().unwrap_or(&0);
+        let label = self.label_width().min(width.saturating_sub(1 + widest));
+        let top = self.heading_rows();
         let spare = width.saturating_sub(label + widths.iter().sum::<usize>());
         let gap = (spare / widths.len().max(1)).clamp(1, 5);
         let columns = self.visible_columns(&widths, gap, width - label);
-        let room = usize::from(area.height.saturating_sub(2)).max(1);
+        let room = usize::from(area.height.saturating_sub(top + 1)).max(1);
         let window = Viewport::around(self.selected_row.unwrap_or(0), self.rows.len(), room);
-        let rows = || (1..).zip(self.rows.iter().enumerate().skip(window.above).take(room));
+        let rows = || (top..).zip(self.rows.iter().enumerate().skip(window.above).take(room));
         for (y, (row, (name, _))) in rows() {
             let style =
                 if self.selected_row == Some(row) { StyleRole::Accent } else { StyleRole::Text };
@@ -54,7 +71,9 @@ impl Grid {
             let place = place.intersection(area);
             let style =
                 if column == self.selected_column { StyleRole::Active } else { StyleRole::Muted };
-            put(buf, place, 0, self.headings[column], theme.ink(style));
+            for (y, line) in (0..top).rev().zip(self.headings[column].lines().rev()) {
+                put(buf, place, y, line, theme.ink(style));
+            }
             for (y, (row, (_, cells))) in rows() {
                 let (style, text) = &cells[column];
                 let is_selected = (self.selected_row, self.selected_column) == (Some(row), column);
@@ -68,12 +87,19 @@ impl Grid {
         let right = (right > 0).then(|| format!("{right} more ►"));
         let hints = [Some(window.hint()).filter(|hint| !hint.is_empty()), left, right];
         let hints = hints.into_iter().flatten().collect::<Vec<_>>().join("   ");
-        put(buf, area, window.shown as u16 + 1, &clip(&hints, width), theme.ink(StyleRole::Muted));
+        put(
+            buf,
+            area,
+            window.shown as u16 + top,
+            &clip(&hints, width),
+            theme.ink(StyleRole::Muted),
+        );
     }
 
     fn column_width(&self, column: usize) -> usize {
         let cells = self.rows.iter().map(|(_, cells)| cells[column].1.width());
-        cells.fold(COLUMN_WIDTH_MIN.max(self.headings[column].width()), usize::max)
+        let heading = self.headings[column].lines().map(UnicodeWidthStr::width);
+        cells.chain(heading).fold(self.column_width_min, usize::max)
     }
 
     /// Returns the range of columns to show. It includes the selected column, starts as far left as

@@ -1,8 +1,8 @@
 //! The cells of the tolerance table, as both the table and the taxonomy screen show them.
 
 use super::BoardRequest;
-use super::scrolling_table::Grid;
-use crate::experiments::tolerance::{Cell, Strength, Verdict, classes, row, stored};
+use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid};
+use crate::experiments::tolerance::{Cell, Strength, Verdict, classes, protocols, row, stored};
 use crate::faults::Class;
 use crate::lab::Session;
 use crate::lab::parse::name_lookup;
@@ -13,19 +13,69 @@ use crate::tui::widgets::paragraphs::Prose;
 use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Maximum width of the name of a protocol, so that all nine classes fit in 120 columns.
+/// Maximum width of the name of a protocol, so that all nine classes fit beside it.
 const LABEL_MAX: usize = 18;
 /// Width of the labels in a cell's details, including the gap after them.
 const INDENT: usize = 10;
 
+/// Whether the table spells its words out.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Spelling {
+    Full,
+    /// For a screen that would otherwise hide some of the classes.
+    Short,
+}
+
+impl Spelling {
+    fn for_width(strength: Strength, width: u16) -> Spelling {
+        let all: Vec<&str> = protocols().map(|entry| entry.name).collect();
+        let fits = Spelling::Full.grid(&all, strength).width() <= width.into();
+        if fits { Spelling::Full } else { Spelling::Short }
+    }
+
+    const fn verdict(self, verdict: Verdict) -> &'static str {
+        match (self, verdict) {
+            (Spelling::Short, Verdict::Tolerated) => "ok",
+            (Spelling::Short, Verdict::Degraded) => "degr.",
+            (Spelling::Short, Verdict::ReadOnly) => "r/o",
+            (Spelling::Short, Verdict::NoBound) => "-",
+            _ => verdict.word(),
+        }
+    }
+
+    fn heading(self, class: &Class) -> &'static str {
+        match (self, class.digit) {
+            (Spelling::Short, '1') => "crash-\nstop",
+            (Spelling::Short, '2') => "crash-\nrecov.",
+            (Spelling::Short, '3') => "omis-\nsion",
+            (Spelling::Short, '6') => "Byzan-\ntine",
+            (Spelling::Short, '7') => "corre-\nlated",
+            (Spelling::Short, '8') => "parti-\ntion",
+            (Spelling::Short, '9') => "over-\nload",
+            _ => class.title(),
+        }
+    }
+
+    fn grid(self, protocols: &[&'static str], strength: Strength) -> Grid {
+        let mut rows = Vec::new();
+        for protocol in protocols {
+            let cells = row(protocol, strength)
+                .map(|cell| (style(cell.verdict), self.verdict(cell.verdict).to_owned()));
+            rows.push((first_fit([display_name(protocol), protocol], LABEL_MAX), cells.collect()));
+        }
+        Grid {
+            headings: classes().map(|class| self.heading(class)).collect(),
+            rows,
+            selected_row: None,
+            selected_column: 0,
+            column_width_min: if self == Spelling::Full { COLUMN_WIDTH_MIN } else { 0 },
+        }
+    }
+}
+
 /// Builds a table with a row for each of `protocols`, and nothing selected.
-pub(super) fn grid(protocols: &[&'static str], strength: Strength) -> Grid {
-    let rows = protocols.iter().map(|protocol| {
-        let cells = row(protocol, strength).map(|it| (style(it.verdict), it.verdict.word().into()));
-        (first_fit([display_name(protocol), protocol], LABEL_MAX), cells.collect())
-    });
-    let headings = classes().map(Class::title).collect();
-    Grid { headings, rows: rows.collect(), selected_row: None, selected_column: 0 }
+pub(super) fn grid(protocols: &[&'static str], strength: Strength, width: u16) -> Grid {
+    Spelling::for_width(strength, width).grid(protocols, strength)
 }
 
 const fn style(verdict: Verdict) -> StyleRole {
@@ -39,12 +89,20 @@ const fn style(verdict: Verdict) -> StyleRole {
 }
 
 /// Defines the words that appear in one of the two tables.
-pub(super) fn legend(strength: Strength) -> String {
+pub(super) fn legend(strength: Strength, width: u16) -> String {
     let is_used = |verdict: &Verdict| {
         stored().iter().any(|cell| cell.strength == strength && cell.verdict == *verdict)
     };
-    let used = Verdict::ALL.into_iter().filter(is_used);
-    used.map(|it| format!("{}: {}", it.word(), it.meaning())).collect::<Vec<_>>().join(" · ")
+    let spelling = Spelling::for_width(strength, width);
+    let mut definitions = Vec::new();
+    for verdict in Verdict::ALL.into_iter().filter(is_used) {
+        let mut name = spelling.verdict(verdict).to_owned();
+        if name != verdict.word() {
+            name = format!("{name} ({})", verdict.word());
+        }
+        definitions.push(format!("{name}: {}", verdict.meaning()));
+    }
+    definitions.join(" · ")
 }
 
 /// Returns a title such as `Raft against crash-stop`.

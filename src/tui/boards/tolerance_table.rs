@@ -78,7 +78,7 @@ impl Table {
         let grid = Grid {
             selected_row: Some(self.row),
             selected_column: self.column,
-            ..tolerance_cells::grid(&names, self.strength)
+            ..tolerance_cells::grid(&names, self.strength, area.width)
         };
         let rows = area.height.saturating_sub(DETAIL_ROWS).max(3).min(grid.height());
         let (top, below) = split_top(area, rows);
@@ -89,7 +89,8 @@ impl Table {
         prose.add_paragraph(0, StyleRole::Title, &head);
         tolerance_cells::describe(cell, &mut prose);
         prose.add_blank_row(5);
-        prose.add_paragraph(2, StyleRole::Muted, &tolerance_cells::legend(self.strength));
+        let legend = tolerance_cells::legend(self.strength, area.width);
+        prose.add_paragraph(0, StyleRole::Muted, &legend);
         prose.draw(below, buf);
     }
 }

@@ -129,10 +129,10 @@ impl Taxonomy {
         let grid = Grid {
             selected_row: self.selected_row,
             selected_column: self.column(),
-            ..tolerance_cells::grid(&protocols(), strength)
+            ..tolerance_cells::grid(&protocols(), strength, area.width)
         };
         let mut legend = Prose::new(theme, area.width);
-        legend.add_paragraph(1, StyleRole::Muted, &tolerance_cells::legend(strength));
+        legend.add_paragraph(1, StyleRole::Muted, &tolerance_cells::legend(strength, area.width));
         let rows = area.height.saturating_sub(legend.height()).max(3).min(grid.height());
         let (top, below) = split_top(area, rows);
         grid.draw(theme, top, buf);
