@@ -16,6 +16,8 @@
 
 mod builtin;
 pub mod conditions;
+#[cfg(test)]
+mod exam_tests;
 pub mod format;
 pub(crate) mod glossary;
 pub mod lint;

@@ -5,10 +5,6 @@ use std::collections::BTreeMap;
 use super::format::diagrams_and_metrics::Picture;
 use super::lint::autoplay::Answers;
 use super::*;
-use crate::faults::FaultSpec;
-use crate::lab::scenario::overrides;
-use crate::lab::{Scenario, Session};
-use crate::sim::{ClientReport, EventKind, Instant, Outcome, Span};
 
 fn all() -> impl Iterator<Item = (usize, &'static str, Lesson)> {
     let read = |(index, (name, text)): (usize, &(&'static str, &str))| {
@@ -108,105 +104,4 @@ fn the_longest_glossary_name_in_a_text_wins() {
         glossary::terms_used_in("A gray failure passes health checks; split-brain does not.");
     let names: Vec<&str> = used.iter().map(|term| term.name.as_str()).collect();
     assert_eq!(names, ["gray failure", "health check", "split-brain"]);
-}
-
-/// Counts the requests that succeed within 400 ms, from 3 s to 12 s. An unsafe run has none.
-fn goodput(scenario: Scenario, seed: u64) -> usize {
-    let mut run = Session::new(scenario, seed);
-    run.advance_to(Instant::ZERO + Span::secs(12), u64::MAX);
-    if run.active_findings().iter().any(|it| it.is_safety()) {
-        return 0;
-    }
-    let mut answered = BTreeMap::new();
-    let records = run.newest_records().take_while(|it| it.at >= Instant::ZERO + Span::secs(3));
-    let timely = records.filter(|record| match &record.what {
-        EventKind::Client(ClientReport::Returned {
-            call,
-            outcome: Outcome::Written | Outcome::Read(_),
-            ..
-        }) => {
-            answered.insert(call.key(), record.at);
-            false
-        }
-        EventKind::Client(ClientReport::Called { call, .. }) => {
-            answered.get(&call.key()).is_some_and(|at| at.since(record.at) <= Span::millis(400))
-        }
-        _ => false,
-    });
-    timely.count()
-}
-
-#[test]
-#[ignore = "slow"]
-fn the_right_design_decision_of_the_exam_does_best_in_reruns() {
-    let exam = find(EXAM).expect("it is built in").expect("it is valid");
-    let mut wrong = Vec::new();
-    for (scene, asked) in exam.beats.iter().filter_map(|it| it.scene().zip(it.asked())) {
-        let scenario = scene.begin(&exam).scenario().clone();
-        let (longer, shorter) = match asked.name.trim_end_matches("-twin") {
-            "design-flapping" => ("500ms..1s", "55ms..80ms"),
-            "design-failover" => ("4s..5s", "150ms..300ms"),
-            _ => ("500ms..1s", "100ms..150ms"),
-        };
-        // A Byzantine node tells whatever lie suits the protocol, and Raft has no outcome to invert.
-        let has_liar = scenario.faults.iter().any(|it| matches!(it.fault, FaultSpec::Lie { .. }));
-        let lie = r#", faults = [(id: "values", at: "2s", fault: Equivocate(nodes: Node("n1"), second: Node("n4")))]"#;
-        let protocol = |name: &str| format!("protocol = {name}{}", if has_liar { lie } else { "" });
-        let rerun = |option: &format::Choice| {
-            let setting = match option.text() {
-                "Spreading the nodes over three zones" => {
-                    r#"topology = Spread(zones: ["a", "b", "c"])"#.into()
-                }
-                "Upgrading two nodes first, and checking them" => {
-                    r#"versions = Staggered(old: "1.0", new: "1.1", updated: 2)"#.into()
-                }
-                "Adding two nodes, in different zones" => format!("nodes = {}", scenario.nodes + 2),
-                "Running PBFT on the same nodes" => protocol("Pbft()"),
-                "Running Raft on the same nodes" => protocol(r#"Raft(first_leader: "n1")"#),
-                "Going to seven nodes" => "nodes = 7".into(),
-                "Adding a checksum to each message" => {
-                    "mechanisms = [Retry, Idempotency, Checksum]".into()
-                }
-                "Making a leader check its quorum" => "check_quorum = true".into(),
-                "A longer election timeout" => format!("election_timeout = {longer}"),
-                "A shorter election timeout" => format!("election_timeout = {shorter}"),
-                "A retry budget" => {
-                    "mechanisms = [Retry, Idempotency, Bulkhead, RetryBudget]".into()
-                }
-                _ => r#"faults = [(id: "failover", at: "4s", fault: CrashStop(node: Leader))]"#
-                    .into(),
-            };
-            let mut changed = overrides::set(&scenario, &setting).expect("a valid setting");
-            if changed.faults != scenario.faults {
-                changed.faults.splice(..0, scenario.faults.clone());
-            }
-            ((1..=3).map(|seed| goodput(changed.clone(), seed)).sum::<usize>(), !option.is_right())
-        };
-        let results: Vec<_> = asked.options.iter().map(rerun).collect();
-        println!("{}: {results:?}", asked.name);
-        if results.iter().max().is_some_and(|(_, is_wrong)| *is_wrong) {
-            wrong.push((asked.name, results));
-        }
-    }
-    assert_eq!(wrong, []);
-}
-
-#[test]
-#[ignore = "slow"]
-fn an_exam_that_was_left_before_it_grew_still_asks_every_decision() {
-    let exam = find(EXAM).expect("it is built in").expect("it is valid");
-    let mut former = exam.clone();
-    let end = former.beats.len() - 1;
-    former.beats.drain(end - 6..end);
-    let play = |tutor: &mut Tutor, run: &mut Session, decisions: usize| {
-        while !tutor.is_over() && tutor.halves()[1].asked < decisions {
-            _ = tutor.step(run, Input::Skip);
-            tutor.step(run, Input::Next).expect("the step is done");
-        }
-    };
-    let (mut tutor, mut run) = Tutor::begin(former, LessonProgress::default());
-    play(&mut tutor, &mut run, 4);
-    let (mut tutor, mut run) = Tutor::resume(exam, tutor.progress(&run));
-    play(&mut tutor, &mut run, usize::MAX);
-    assert_eq!(tutor.halves()[1].asked, 11);
 }

@@ -34,7 +34,7 @@ fn solve(screen: &str) -> Option<&'static str> {
             0 => (has("╌╌╌") && has("╳") && has(" leader ")).then_some("check its quorum"),
             1 => Some("Spreading"),
             _ if crashed().any(|it| it.1.contains("times")) => Some("Upgrading"),
-            _ => Some("Adding two"),
+            _ => Some("Adding one"),
         };
     }
     if has("retry budget") {
@@ -42,8 +42,8 @@ fn solve(screen: &str) -> Option<&'static str> {
             Some(50..) => Some("retry budget"),
             Some(_) if has("leader elected") => (has("▲▲") || has("retries")).then_some("leader"),
             // A crash takes one election, and its alarm is for the first leader.
-            _ if has("alarm for n1") && has("✗✗") => Some("shorter"),
-            _ => has("leaders elected").then_some("longer"),
+            _ if has("alarm for n1") && has("✗✗") => Some("Halving"),
+            _ => has("leaders elected").then_some("Doubling"),
         };
     }
     let words: Vec<&str> = screen.split_whitespace().collect();
