@@ -1,5 +1,6 @@
 //! The built-in lessons.
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use super::format::Lesson;
@@ -154,6 +155,13 @@ pub(crate) fn label(name: &str) -> String {
     } else {
         format!("exercise: {title}")
     }
+}
+
+/// Sorts the names of lessons as the course has them, and drops repetitions.
+pub(crate) fn in_course_order<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+    let place = |name: &str| LESSONS.iter().position(|(known, _)| *known == name);
+    let sorted: BTreeSet<_> = names.map(|name| (place(name), name)).collect();
+    sorted.into_iter().map(|(_, name)| name).collect()
 }
 
 /// Returns the index of the lesson of the course that offers this exercise.

@@ -27,6 +27,7 @@ mod parse_lesson;
 pub mod progress;
 pub(crate) mod review_plan;
 pub(crate) mod setback;
+pub(crate) mod short_path;
 pub(crate) mod story;
 #[cfg(test)]
 mod tests;
@@ -37,7 +38,7 @@ mod version;
 
 pub use builtin::{COURSE, LESSONS, START, after, find, heading};
 pub(crate) use builtin::{
-    EXAM, Exercise, GUIDED_CASE, TASKS, after_exercise, exercise_after, label,
+    EXAM, Exercise, GUIDED_CASE, TASKS, after_exercise, exercise_after, in_course_order, label,
     lesson_with_exercise, next_in_course, task_after,
 };
 pub use conditions::predicate::Predicate;

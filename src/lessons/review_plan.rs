@@ -8,6 +8,7 @@ use std::sync::OnceLock;
 
 use super::format::{Lesson, LessonStep};
 use super::glossary::{self, See};
+use super::progress::review_schedule::INTERVAL_DAYS_MAX;
 use super::tutor::spaced_review::{Card, built_in};
 use super::{COURSE, EXAM, LESSONS, LessonProgress, read_lesson};
 use crate::sim::collections::Sort;
@@ -60,6 +61,11 @@ pub(crate) fn due(saved: &Saved, today: u32) -> Vec<Topic> {
     }
     topics.order_by_key(|(urgency, _)| *urgency);
     topics.into_iter().map(|(_, topic)| topic).collect()
+}
+
+/// Returns the first day from `today` on which a review has a question.
+pub(crate) fn next_day(saved: &Saved, today: u32) -> Option<u32> {
+    (today..=today + INTERVAL_DAYS_MAX).find(|day| !due(saved, *day).is_empty())
 }
 
 pub(super) fn questions(lesson: &str) -> impl Iterator<Item = &'static LessonStep> {

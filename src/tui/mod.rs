@@ -26,6 +26,7 @@ pub(crate) mod oncall;
 pub mod overlays;
 pub mod overview;
 mod page;
+pub(crate) mod results;
 pub mod screen_context;
 mod slide;
 pub(crate) mod story;

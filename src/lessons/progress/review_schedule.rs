@@ -6,7 +6,7 @@ use super::attempts::is_step;
 use super::{Answer, LessonProgress};
 
 /// Maximum review interval, in days.
-const INTERVAL_DAYS_MAX: u32 = 64;
+pub(crate) const INTERVAL_DAYS_MAX: u32 = 64;
 
 /// The review schedule of a question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,6 +11,7 @@ pub(crate) mod incident_steps;
 mod intended_run;
 pub mod learner_experiment;
 pub(crate) mod lookahead;
+pub(crate) mod marked_exam;
 mod page_writer;
 mod resume;
 pub(crate) mod run_control;
@@ -447,6 +448,12 @@ impl Tutor {
             (LessonStep::Do(_), _) => "complete the task first; i gives a hint, x shows how",
             _ if self.runs() => "wait for the outcome, or press x to skip ahead",
             (LessonStep::Label(_), _) => "first name it: press 1, 2 or 3",
+            _ if self.withholds_feedback() => {
+                "press the number of a choice; x skips the question, and counts as wrong"
+            }
+            (step, _) if self.is_check(step) => {
+                "press the number of a choice; x shows the answer, and counts as wrong"
+            }
             _ => "press the number of a choice; x shows the answer",
         }
     }

@@ -1,6 +1,6 @@
 //! The learner's score, and whether it reaches the pass mark.
 
-use super::Tutor;
+use super::{StepState, Tutor};
 use crate::lessons::format::LessonStep;
 use crate::lessons::progress::Answer;
 
@@ -16,21 +16,41 @@ impl Score {
     pub const fn needed(self) -> usize {
         (2 * self.asked).div_ceil(3)
     }
+
+    pub const fn passes(self) -> bool {
+        self.right >= self.needed()
+    }
+
+    /// Returns the scores of the on-call cases, which only an exam has, and of the questions.
+    pub(super) fn halves<'a>(
+        checks: impl Iterator<Item = (&'a LessonStep, &'a Answer)>,
+    ) -> [Score; 2] {
+        let [mut cases, mut questions] = [Score { right: 0, asked: 0 }; 2];
+        for (step, answer) in checks {
+            let half = if matches!(step, LessonStep::Say(_)) { &mut cases } else { &mut questions };
+            half.asked += 1;
+            half.right += usize::from(answer.right);
+        }
+        [cases, questions]
+    }
 }
 
 impl Tutor {
-    /// Lists the checks that this attempt has put to the learner, each with its first answer. A
-    /// prediction is not a check, because it comes before the teaching. Nor is a trial of fixes, whose
-    /// results give the answer, unlike the clues in an exercise without tasks.
+    /// Returns whether the answer to a step is scored. A prediction is not, because it comes before the
+    /// teaching. Nor is a trial of fixes, whose results give the answer, unlike the clues in an exercise
+    /// without tasks.
+    pub(super) fn is_check(&self, step: &LessonStep) -> bool {
+        match step {
+            _ if self.lesson.exam => true,
+            LessonStep::Predict(_) | LessonStep::Compare(_) | LessonStep::Say(_) => false,
+            _ if step.has_open_experiments() && self.task_count() > 0 => false,
+            _ => step.scene().is_none_or(|scene| scene.until.is_none()),
+        }
+    }
+
+    /// Lists the checks that this attempt has put to the learner, each with its first answer.
     pub(crate) fn checks(&self) -> impl Iterator<Item = (&LessonStep, &Answer)> {
-        let is_check = |step: &&LessonStep| match step {
-            LessonStep::Predict(_) | LessonStep::Compare(_) | LessonStep::Say(_) => {
-                self.lesson.exam
-            }
-            _ if step.has_open_experiments() && self.task_count() > 0 => self.lesson.exam,
-            _ => self.lesson.exam || step.scene().is_none_or(|scene| scene.until.is_none()),
-        };
-        let steps = self.lesson.beats.iter().filter(is_check);
+        let steps = self.lesson.beats.iter().filter(|step| self.is_check(step));
         steps.filter_map(|step| Some((step, self.first_answers.get(step.name())?)))
     }
 
@@ -39,19 +59,14 @@ impl Tutor {
         Score { right: cases.right + questions.right, asked: cases.asked + questions.asked }
     }
 
-    /// Returns the scores of the on-call cases, which only an exam has, and of the questions.
     pub(crate) fn halves(&self) -> [Score; 2] {
-        [true, false].map(|is_case| {
-            let own =
-                || self.checks().filter(|(step, _)| matches!(step, LessonStep::Say(_)) == is_case);
-            Score { right: own().filter(|(_, answer)| answer.right).count(), asked: own().count() }
-        })
+        Score::halves(self.checks())
     }
 
     /// Returns whether the attempt passes. An exercise that is a single task also needs the
     /// learner's own solution.
     pub(crate) fn passes(&self) -> bool {
-        self.halves().iter().all(|it| it.right >= it.needed()) && !self.was_only_task_shown()
+        self.halves().into_iter().all(Score::passes) && !self.was_only_task_shown()
     }
 
     pub(super) fn was_only_task_shown(&self) -> bool {
@@ -77,6 +92,28 @@ impl Tutor {
 
     pub(super) fn finish(&mut self) {
         self.is_finished = true;
+        self.record_result();
+    }
+
+    /// Records the pass if the learner has just solved the task that decides it, and only its explanation
+    /// is left. Returns whether it did.
+    pub(crate) fn pass_if_solved(&mut self) -> bool {
+        let is_solved = matches!(self.current_step(), LessonStep::Do(_))
+            && self.step_state == StepState::Complete;
+        if !is_solved || self.has_result() {
+            return false;
+        }
+        let is_decided = self.lesson.beats[self.step_index + 1..]
+            .iter()
+            .all(|step| matches!(step, LessonStep::Explain(_) | LessonStep::End(_)));
+        if !is_decided || !self.passes() {
+            return false;
+        }
+        self.record_result();
+        true
+    }
+
+    fn record_result(&mut self) {
         // Going back from the last page does not begin another attempt.
         if !self.has_result() {
             let is_pass = self.passes();

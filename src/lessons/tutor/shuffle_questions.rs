@@ -54,38 +54,46 @@ fn draw_half(steps: &mut Vec<LessonStep>, number: u32, salt: u32) {
     steps.retain(|step| left_out.iter().all(|name| name != step.name()));
 }
 
-/// Returns the exam as it appears after `number` attempts, with new seeds and with questions and
-/// options shuffled.
-pub(super) fn shuffled_exam(mut lesson: Lesson, number: u32, salt: u32) -> Lesson {
-    let first = (u64::from(number) + u64::from(salt) + 1) * SEED_STRIDE;
-    let mut steps = std::mem::take(&mut lesson.beats);
-    draw_half(&mut steps, number, salt);
-    for step in &mut steps {
-        shuffle_options(step, first);
-        if step.scene().is_some() {
-            let mut reseeded = (first..first + SEEDS_MAX).map(|offset| {
-                let mut step = step.clone();
-                step.scene_mut().into_iter().for_each(|scene| scene.seed += offset);
-                step
-            });
-            let is_fair = |step: &LessonStep| {
-                Tutor::start_at_question(
-                    Lesson { beats: vec![step.clone()], ..lesson.clone() },
-                    0,
-                    0,
-                )
-                .is_some()
-            };
-            if let Some(fair) = reseeded.find(is_fair) {
-                *step = fair;
-            }
-        }
+const fn first_seed(number: u32, salt: u32) -> u64 {
+    (number as u64 + salt as u64 + 1) * SEED_STRIDE
+}
+
+/// Returns the questions and options of the exam in their order after `number` attempts.
+pub(super) fn paper(mut lesson: Lesson, number: u32, salt: u32) -> Lesson {
+    let seed = first_seed(number, salt);
+    draw_half(&mut lesson.beats, number, salt);
+    for step in &mut lesson.beats {
+        shuffle_options(step, seed);
     }
     let is_quiz = |step: &LessonStep| matches!(step, LessonStep::Quiz(_));
-    for questions in steps.chunk_by_mut(|one, next| is_quiz(one) && is_quiz(next)) {
-        shuffle(questions, first);
+    for questions in lesson.beats.chunk_by_mut(|one, next| is_quiz(one) && is_quiz(next)) {
+        shuffle(questions, seed);
     }
-    Lesson { beats: steps, ..lesson }
+    lesson
+}
+
+/// Gives a step of the exam the seed that it has after `number` attempts. This simulates its run.
+pub(super) fn reseeded(exam: &Lesson, step: &LessonStep, number: u32, salt: u32) -> LessonStep {
+    let first = first_seed(number, salt);
+    for offset in first..first + SEEDS_MAX {
+        let mut candidate = step.clone();
+        let Some(scene) = candidate.scene_mut() else { break };
+        scene.seed += offset;
+        let alone = Lesson { beats: vec![candidate.clone()], ..exam.clone() };
+        if Tutor::start_at_question(alone, 0, 0).is_some() {
+            return candidate;
+        }
+    }
+    step.clone()
+}
+
+/// Returns the exam as it appears after `number` attempts, with new seeds and with questions and
+/// options shuffled.
+pub(super) fn shuffled_exam(lesson: Lesson, number: u32, salt: u32) -> Lesson {
+    let mut exam = paper(lesson, number, salt);
+    let steps = std::mem::take(&mut exam.beats);
+    let beats = steps.iter().map(|step| reseeded(&exam, step, number, salt)).collect();
+    Lesson { beats, ..exam }
 }
 
 #[cfg(test)]

@@ -55,6 +55,7 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
             // before handling this key, so that this key answers the prompt.
             ends(state);
             keys::handle(state, key);
+            controllers::drive_lesson::save_if_solved(state);
             controllers::help_text::keep_layout(state);
             true
         }
@@ -63,7 +64,11 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
             true
         }
         _ if keys::is_too_small(state) => false,
-        Event::Mouse(does, at) => mouse_and_arrows::handle_mouse(state, does, at),
+        Event::Mouse(does, at) => {
+            let has_changed = mouse_and_arrows::handle_mouse(state, does, at);
+            controllers::drive_lesson::save_if_solved(state);
+            has_changed
+        }
         Event::Paste(text) => {
             keys::paste(state, &text);
             true
@@ -212,6 +217,7 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
 /// `out_of_time` returns `true`, so that the next frame is not late.
 pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     advance(state, real_us, out_of_time);
+    controllers::drive_lesson::save_if_solved(state);
     controllers::help_text::keep_layout(state);
 }
 

@@ -6,7 +6,9 @@
 
 use std::any::Any;
 
-use super::controllers::drive_lesson;
+use super::controllers::{
+    drive_lesson, exam, open_full_screen_pages, open_home_selection, short_path,
+};
 use super::state::{OpenScreen, Overlay, State};
 use super::unsaved::Pending;
 use crate::lessons::Input;
@@ -19,6 +21,7 @@ use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::help;
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::overlays::setting_history::SettingHistory;
+use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::screen_context::screen::{Request, Screen};
 use crate::tui::screen_context::{Context, Place, Practice};
 
@@ -34,6 +37,7 @@ pub(crate) struct App {
     /// The cluster that runs on the home screen.
     pub(super) showcase: Option<Showcase>,
     pub(super) practice: Practice,
+    pub(super) short_path: LessonStatus,
     /// Saves the name of a theme that the user has chosen.
     pub keep_theme: Option<KeepTheme>,
     /// The selected item in the menu of fault variants.
@@ -96,6 +100,7 @@ impl State {
             help: None,
             places: None,
             practice: Practice { cases: 0, briefs: Vec::new() },
+            short_path: LessonStatus::Open,
         };
         self.keymap.attachment.get().unwrap_or(&EMPTY)
     }
@@ -114,6 +119,13 @@ impl State {
     pub(crate) fn open_screen(&mut self, screen: impl Screen) {
         self.lab = None;
         self.close_screens();
+        self.push_screen(screen);
+    }
+
+    /// Shows `screen` in place of the open run. Like a run, it keeps the screen that it was opened from.
+    pub(crate) fn replace_run(&mut self, screen: impl Screen) {
+        self.make_way_for_run();
+        self.lab = None;
         self.push_screen(screen);
     }
 
@@ -178,6 +190,10 @@ impl State {
                 }
                 Request::Saved => self.home.listed = None,
                 Request::Practise(lesson) => drive_lesson::practise(self, &lesson),
+                Request::PracticeList => open_home_selection::show_practice(self),
+                Request::Path(stop) => short_path::open(self, stop),
+                Request::SitExam => exam::sit(self),
+                Request::Inject(digit) => open_full_screen_pages::start_with_fault(self, digit),
                 // What was opened from a list returns to that list.
                 Request::Home if self.home.is_in_list() => self.place = OpenScreen::Home,
                 Request::Home => (self.place, self.home.selected) = (OpenScreen::Home, 0),

@@ -393,6 +393,7 @@ impl State {
             stacked: self.app().top().filter(|screen| !screen.is_dialog()).map(Screen::name),
             is_in_home_list: self.home.is_in_list(),
             practice: &self.app().practice,
+            short_path: self.app().short_path,
             open_screen: self.place,
             lab: self.lab.as_deref(),
             presenter: self.show.as_deref(),

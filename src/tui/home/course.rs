@@ -2,10 +2,10 @@
 
 use ratatui::layout::Rect;
 
-use super::entries::{Entry, Page};
+use super::entries::{Entry, PATH_LEADS_ON, Page, Target};
 use super::list::{Line, draw_lines, name_span};
 use super::on_page;
-use crate::lessons::{self, LESSONS};
+use crate::lessons::{self, COURSE, EXAM, LESSONS};
 use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
@@ -37,6 +37,14 @@ fn heading(entry: &Entry<'_>) -> Option<(&'static str, u32)> {
     lessons::heading(LESSONS[entry.lesson?].1)
 }
 
+/// Returns what a wide screen shows beside the entry's name.
+fn subtitle(entry: &Entry<'_>) -> Option<&'static str> {
+    if entry.target == Target::ShortPath {
+        return Some("Lesson 1, the nine classes, Facebook");
+    }
+    heading(entry).map(|(question, _)| question)
+}
+
 /// Lays out what a lesson is about, and its exercises.
 fn details(
     entries: &[Entry<'_>],
@@ -49,14 +57,24 @@ fn details(
         rows.map(move |row| (None, vec![(ink, format!("  {row}"))]))
     };
     let (entry, blank) = (&entries[lesson], (None, Spans::new()));
-    let minutes = heading(entry).filter(|_| !shows_question).map(|it| format!("{} minutes", it.1));
-    let mut lines: Vec<Line> =
-        text(StyleRole::Text, minutes.as_ref().unwrap_or(&entry.about)).collect();
+    let about = match heading(entry) {
+        Some((_, minutes)) if !shows_question => format!("{minutes} minutes"),
+        None if !shows_question && entry.target == Target::ShortPath => PATH_LEADS_ON.to_owned(),
+        _ => entry.about.clone(),
+    };
+    let mut lines: Vec<Line> = text(StyleRole::Text, &about).collect();
+    let has_result = matches!(entry.status, Some(LessonStatus::Done | LessonStatus::Failed));
+    if entry.lesson_name() == Some(EXAM) && has_result {
+        lines.extend(text(StyleRole::Muted, "Keeps your score, and what you missed."));
+    }
     let exercises = entry.lesson.into_iter().flat_map(|it| on_page(entries, Page::Exercises(it)));
-    for (place, (index, exercise)) in exercises.enumerate() {
-        if place == 0 {
+    let mut last_heading = "";
+    for (index, exercise) in exercises {
+        let heading = if exercise.is_task() { "The lesson's task" } else { "Optional exercises" };
+        if heading != last_heading {
             lines.push(blank.clone());
-            lines.extend(text(StyleRole::Accent, "Exercises"));
+            lines.extend(text(StyleRole::Accent, heading));
+            last_heading = heading;
         }
         lines.push(line(index, exercise, index == selected, StyleRole::Text));
     }
@@ -80,15 +98,18 @@ pub(super) fn draw(
     let (area, lesson) = (canvas.area, lesson.unwrap_or(selected));
     let (mut lines, is_wide) =
         (Vec::new(), area.width >= LESSONS_WIDTH + QUESTIONS_WIDTH + DETAILS_WIDTH.0);
-    let is_spaced = usize::from(area.height) >= 2 * on_page(entries, Page::Course).count() - 1;
+    // A spaced list has a blank row before each lesson, and one after the last.
+    let is_spaced = usize::from(area.height) > on_page(entries, Page::Course).count() + COURSE;
+    let mut follows_lesson = false;
     for (index, entry) in on_page(entries, Page::Course) {
-        let follows_lessons = entry.lesson.is_none() && entries[index - 1].page != Page::Course;
-        if !lines.is_empty() && (is_spaced || follows_lessons) {
+        let is_lesson = entry.lesson.is_some();
+        if is_lesson != follows_lesson || is_lesson && is_spaced {
             lines.push((None, Spans::new()));
         }
+        follows_lesson = is_lesson;
         let ink = if index == lesson { StyleRole::Title } else { StyleRole::Text };
         let mut row = line(index, entry, index == selected, ink);
-        if let Some((question, _)) = heading(entry).filter(|_| is_wide) {
+        if let Some(question) = subtitle(entry).filter(|_| is_wide) {
             let gap = " ".repeat(usize::from(LESSONS_WIDTH).saturating_sub(spans::width(&row.1)));
             row.1.push((
                 if index == lesson { StyleRole::Text } else { StyleRole::Muted },

@@ -7,7 +7,7 @@ use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lab::text::typography::capitalised;
 use crate::lab::tour::Tour;
-use crate::lessons::{COURSE, LESSONS, glossary};
+use crate::lessons::{COURSE, EXAM, GUIDED_CASE, LESSONS, TASKS, glossary, short_path};
 use crate::sim::collections::Sort;
 use crate::talks::TALKS;
 use crate::tui::input::action::Action;
@@ -19,6 +19,9 @@ use crate::{design, lessons};
 
 /// The six entries of the top page, and before them the one that resumes what is open.
 pub(super) const TOP_ENTRIES: usize = 7;
+
+pub(super) const PATH_LEADS_ON: &str =
+    "Enter leads through them, and then into the rest of the course.";
 
 /// A page of the home screen: the top page or one of its lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +56,8 @@ pub(in crate::tui) enum Target<'a> {
     /// The fault-free cluster of the protocol with this name.
     Protocol(&'static str),
     EndTalk,
+    ShortPath,
+    GuidedCase,
     OnCall,
     /// The brief with this index, or the list of briefs.
     Design(Option<usize>),
@@ -73,19 +78,37 @@ pub(in crate::tui) struct Entry<'a> {
     pub lesson: Option<usize>,
 }
 
+impl Entry<'_> {
+    /// Returns the name of the lesson, exercise or exam that the entry lists, if it lists one.
+    pub fn lesson_name(&self) -> Option<&str> {
+        match self.target {
+            Target::Choice(Choice::Listed(listed)) if listed.room == EntryKind::Lesson => {
+                Some(&listed.name)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether this is the exercise that the course sets after its lesson.
+    pub fn is_task(&self) -> bool {
+        self.lesson_name().is_some_and(|name| TASKS.contains(&name))
+    }
+}
+
 fn entry<'a>(page: Page, target: Target<'a>, name: &str, about: &str) -> Entry<'a> {
     let (name, about) = (name.to_owned(), about.to_owned());
     Entry { page, heading: "", target, name, about, status: None, lesson: None }
 }
 
+fn status(context: &Context<'_>, name: &str) -> LessonStatus {
+    let mut listed = context.home_entries.iter();
+    let listed = listed.find(|entry| entry.room == EntryKind::Lesson && entry.name == name);
+    listed.map_or(LessonStatus::Open, LessonStatus::from_entry)
+}
+
 /// Lists the user's progress in each lesson of the course.
 pub(super) fn course_progress(context: &Context<'_>) -> impl Iterator<Item = LessonStatus> {
-    let status = |name: &str| {
-        let mut listed = context.home_entries.iter();
-        let listed = listed.find(|it| it.room == EntryKind::Lesson && it.name == name);
-        listed.map_or(LessonStatus::Open, LessonStatus::from_entry)
-    };
-    LESSONS[..COURSE].iter().map(move |(name, _)| status(name))
+    LESSONS[..COURSE].iter().map(|(name, _)| status(context, name))
 }
 
 /// Says how many questions are due, if any are.
@@ -96,8 +119,13 @@ pub(super) fn due_review<'a>(context: &Context<'a>) -> Option<&'a str> {
 
 /// Says where the user is in the course.
 fn course_note(context: &Context<'_>) -> String {
+    if status(context, EXAM) == LessonStatus::Done {
+        return "complete: the exam is passed".to_owned();
+    }
+    if context.short_path == LessonStatus::Started {
+        return "resume: the 30-minute path".to_owned();
+    }
     let progress: Vec<LessonStatus> = course_progress(context).collect();
-
     match progress.iter().position(|it| it.is_unfinished()) {
         Some(index) if index > 0 || progress[0] != LessonStatus::Next => {
             let verb = match progress[index] {
@@ -109,9 +137,9 @@ fn course_note(context: &Context<'_>) -> String {
             format!("{verb}: {} {title}", index + 1)
         }
         _ if progress.iter().any(|it| *it != LessonStatus::Done) => {
-            format!("{COURSE} lessons, with exercises")
+            format!("{COURSE} lessons, or a 30-minute path")
         }
-        _ => "every lesson is passed".to_owned(),
+        _ => "next: the final exam".to_owned(),
     }
 }
 
@@ -149,16 +177,26 @@ pub(super) fn top<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
 /// go are last.
 pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
     let mut listed: Vec<Entry<'a>> = context.home_entries.iter().map(listed_entry).collect();
-    listed.order_by_key(|it| {
-        (it.page == Page::Files, it.page == Page::Course && it.status.is_none())
+    listed.order_by_key(|entry| {
+        let is_review = entry.page == Page::Course && entry.status.is_none();
+        let is_optional = matches!(entry.page, Page::Exercises(_)) && !entry.is_task();
+        (entry.page == Page::Files, is_review, is_optional)
     });
     let end = entry(Page::Teach, Target::EndTalk, "End the talk", "Closes the talk and its run.");
     (top(context).into_iter().chain(outages()).chain(practice(context)).chain(teach()))
         .chain(reference())
         .chain(glossary_entries())
+        .chain([short_path_entry(context)])
         .chain(listed)
         .chain(context.presenter.map(|_| end))
         .collect()
+}
+
+fn short_path_entry<'a>(context: &Context<'a>) -> Entry<'a> {
+    let name = format!("   {}", short_path::TITLE);
+    let about = format!("Lesson 1, the nine failure classes, and Facebook 2021. {PATH_LEADS_ON}");
+    let status = Some(context.short_path);
+    Entry { status, ..entry(Page::Course, Target::ShortPath, &name, &about) }
 }
 
 fn listed_entry(listed: &HomeEntry) -> Entry<'_> {
@@ -215,11 +253,17 @@ fn practice<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
         let target = Target::Design(Some(index));
         Entry { status, ..entry(Page::Practice, target, &name, &capitalised(&brief.title)) }
     };
-    let both = [
+    let guided = "A case in which a guide says what to do next. It is not marked.";
+    let guided = Entry {
+        status: Some(status(context, GUIDED_CASE)).filter(|status| *status == LessonStatus::Done),
+        ..entry(Page::Practice, Target::GuidedCase, "  with a guide", guided)
+    };
+    let first = [
         entry(Page::Practice, Target::OnCall, "On call", on_call),
+        guided,
         entry(Page::Practice, Target::Design(None), "Design", design),
     ];
-    both.into_iter().chain(design::all().iter().enumerate().map(brief)).collect()
+    first.into_iter().chain(design::all().iter().enumerate().map(brief)).collect()
 }
 
 fn teach<'a>() -> impl Iterator<Item = Entry<'a>> {

@@ -107,7 +107,7 @@ fn draw_entries(
     }
 }
 
-/// Draws the cluster, and beneath it the first thing to try.
+/// Draws the cluster, and beneath it the first things to try.
 fn draw_cluster(
     showcase: &Showcase,
     is_lab_selected: bool,
@@ -134,9 +134,12 @@ fn draw_cluster(
     };
     let hints = [["Press ", ", and then "], ["Press ", ", then "], ["", ", then "]].map(hint);
     let fitting = hints.iter().find(|it| spans::width(it) <= area.width.into());
-    if let Some(hint) = fitting.filter(|_| is_lab_selected) {
-        let row = split_top(split_top(below, 1).1, 1).0;
-        canvas.line(row.centered_horizontally(Constraint::Length(spans::width(hint) as u16)), hint);
+    let key = context.keymap.key(Action::Taxonomy);
+    let classes = spans(&[(bold, &key), (muted, " shows the nine failure classes.")]);
+    let lines = [fitting.filter(|_| is_lab_selected), Some(&classes).filter(|_| !key.is_empty())];
+    for (row, line) in below.rows().skip(1).zip(lines) {
+        let Some(line) = line else { continue };
+        canvas.line(row.centered_horizontally(Constraint::Length(spans::width(line) as u16)), line);
     }
 }
 

@@ -20,6 +20,8 @@ use self::showcase::Showcase;
 use super::screen_context::startup_options::HomeEntry;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_home::*;
+use crate::lessons::EXAM;
+use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEFT_RIGHT, UP_DOWN};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::builtin_content::LessonStatus;
@@ -106,6 +108,11 @@ pub(super) fn help_offers() -> Vec<Offer> {
         Offer::new(&UP_DOWN, "choose", "Chooses an entry."),
         Offer::new(&[Command::OPEN], "open", "Opens the entry."),
         Offer::new(&LEFT_RIGHT, "lists", "Closes or opens a list, or a lesson's exercises."),
+        Offer::new(
+            &[Action::Taxonomy.into()],
+            "failure classes",
+            "Shows the nine failure classes.",
+        ),
     ]
 }
 
@@ -120,10 +127,15 @@ pub(super) fn parent(home: &Home, entries: &[Entry<'_>]) -> Option<usize> {
 /// Returns the entry to select when a list opens: where the user left off, or else its first.
 pub(super) fn first_of(page: Page, entries: &[Entry<'_>]) -> Option<usize> {
     let find = |wanted: &dyn Fn(&Entry<'_>) -> bool| {
-        entries.iter().position(|it| it.page == page && wanted(it))
+        entries.iter().position(|entry| entry.page == page && wanted(entry))
     };
-    let is_next = |it: &Entry<'_>| it.status.is_some_and(LessonStatus::is_unfinished);
-    find(&is_next).or_else(|| find(&|_| true))
+    let is_exam = |entry: &Entry<'_>| entry.lesson_name() == Some(EXAM);
+    let is_result = |entry: &Entry<'_>| is_exam(entry) && entry.status == Some(LessonStatus::Done);
+    let is_next = |entry: &Entry<'_>| entry.status.is_some_and(LessonStatus::is_unfinished);
+    find(&is_result)
+        .or_else(|| find(&is_next))
+        .or_else(|| find(&is_exam))
+        .or_else(|| find(&|_| true))
 }
 
 /// Returns the index of the selected lesson's first exercise, if it has any.

@@ -9,7 +9,8 @@ pub(crate) fn all(context: &Context<'_>) -> Vec<Place> {
     let place = |(index, entry): (usize, Entry<'_>)| {
         let Entry { target, name, about, .. } = entry;
         let (kind, name) = match target {
-            Target::Page(Page::Glossary) | Target::Action(_) => return None,
+            Target::Page(Page::Glossary) | Target::Action(_) | Target::GuidedCase => return None,
+            Target::ShortPath => ("course", name.trim().to_owned()),
             Target::Page(_) => ("list", name),
             Target::Incident(_) => ("outage", name),
             Target::Talk(_) | Target::EndTalk => ("talk", name),

@@ -58,6 +58,8 @@ pub struct LessonController {
     pub(crate) selected: Option<usize>,
     /// The sections of the last page, while that is shown.
     pub(crate) ending: Vec<Section>,
+    /// Whether an on-call case follows this lesson, instead of the next part of the course.
+    pub(crate) leads_to_case: bool,
 }
 
 /// Returns the command for a lesson's input. Answers and trials have none: the page labels them.
@@ -102,6 +104,7 @@ impl LessonController {
             scroll: 0,
             selected: None,
             ending: Vec::new(),
+            leads_to_case: false,
         }
     }
 
@@ -149,7 +152,11 @@ impl LessonController {
             let announcement = announcement(&name).unwrap_or_default();
             self.next = Some((name, announcement));
         }
-        let next = self.next.as_ref().map_or("", |(_, announcement)| announcement);
+        let next = match &self.next {
+            _ if self.leads_to_case => "An on-call case without the guide.",
+            Some((_, announcement)) => announcement,
+            None => "",
+        };
         if self.leads() {
             lesson_ending::add_offers(&mut self.page, &self.tutor, next);
             self.ending = lesson_ending::sections(&self.name, &self.tutor, session, next);
@@ -160,6 +167,11 @@ impl LessonController {
     /// Records the answer to a step that was answered on another screen.
     pub(crate) fn record_answer(&mut self, answer: Answer) {
         self.tutor.record_answer(answer);
+    }
+
+    /// Records the pass if the learner has just solved the last task. Returns whether it did.
+    pub(crate) fn pass_if_solved(&mut self) -> bool {
+        self.tutor.pass_if_solved()
     }
 
     /// Returns whether virtual time may run now.
@@ -281,7 +293,7 @@ impl LessonController {
         match command {
             Command::Glossary => self.leads(),
             Command::Practise => self.exercise().is_some(),
-            Command::SkipTask => self.after_skipping().is_some(),
+            Command::SkipTask => self.after_skipping().is_some() && !self.leads_to_case,
             Command::OpenIncident => self.incident().is_some(),
             _ => self.input_for(command).is_some(),
         }
@@ -441,5 +453,6 @@ pub struct Review {
     pub number: usize,
     /// Total number of questions in the review.
     pub of: usize,
-    pub(crate) correct_count: usize,
+    /// The lesson of each question so far, and whether the answer was right.
+    pub(crate) results: Vec<(&'static str, bool)>,
 }

@@ -3,9 +3,7 @@
 use crate::lab::Session;
 use crate::lessons::page_content::Offer;
 use crate::lessons::tutor::Section;
-use crate::lessons::{self, EXAM, Input, Page, Tutor};
-use crate::oncall::Class;
-use crate::oncall::course::exam_case;
+use crate::lessons::{self, Input, Page, Tutor};
 use crate::tui::page::ending::practice;
 
 /// Adds keys to the last page of the lesson `name`. `next` announces the next lesson.
@@ -22,8 +20,6 @@ pub(super) fn add_offers(page: &mut Page, tutor: &Tutor, next: &str) {
 pub(super) fn sections(name: &str, tutor: &Tutor, session: &Session, next: &str) -> Vec<Section> {
     let mut sections = tutor.ending(session);
     let sources = sections.pop().filter(|it| !it.blocks.is_empty());
-    let cases = if name == EXAM { case_results(tutor) } else { Vec::new() };
-    sections.splice(1..1, (!cases.is_empty()).then(|| Section::of("Cases", cases.join("\n"))));
     sections.extend(lessons::exercise_after(name).map(|it| Section::of("Practice", practice(it))));
     let score = tutor.score();
     if score.right < score.asked && lessons::LESSONS.iter().any(|(known, _)| *known == name) {
@@ -33,24 +29,4 @@ pub(super) fn sections(name: &str, tutor: &Tutor, session: &Session, next: &str)
     sections.extend((!next.is_empty()).then(|| Section::of("Next", next.to_owned())));
     sections.extend(sources);
     sections
-}
-
-/// Lists the result of each of the exam's cases, as Markdown.
-fn case_results(tutor: &Tutor) -> Vec<String> {
-    let results = tutor.checks().filter_map(|(step, answer)| {
-        let number = exam_case(tutor.sitting(), step.name())?;
-        let given = Class::ALL.into_iter().find(|class| Some(*class as usize) == answer.choice)?;
-        let (truth, said) = (number.class(), given.title());
-        if answer.right {
-            return Some(format!("- ✓ Case {number}: {said}."));
-        }
-        let mistake = if given == truth {
-            format!("{said} was right, but the node was not")
-        } else {
-            format!("you said {said}, and it was {}", truth.title())
-        };
-        let lesson = lessons::label(truth.lesson());
-        Some(format!("- ✗ Case {number}: {mistake}. See {lesson}, or `faultlab oncall {number}`."))
-    });
-    results.collect()
 }

@@ -109,9 +109,22 @@ pub(in crate::tui) fn draw(
     let mut canvas = Canvas { buf, theme, area };
     page::draw_header(&lesson.page.title, (lesson.page.beat, lesson.page.of), area, &mut canvas);
     let rest = draw_keys(context, lab, lesson, split_top(area, 1).1, canvas.buf, drawn);
+    draw_step(context, lab, lesson, rest, &mut canvas, drawn)
+}
+
+/// Draws the step into `rest`, which is what the header and the keys leave of the canvas.
+pub(in crate::tui) fn draw_step(
+    context: &Context<'_>,
+    lab: &Lab,
+    lesson: &LessonController,
+    rest: Rect,
+    canvas: &mut Canvas<'_>,
+    drawn: &mut Drawn,
+) -> Fit {
+    let (theme, area) = (context.theme, canvas.area);
     let notice = page::notice_rows(context.toast.map(|it| theme.tell(it)).as_deref(), area.width);
     if !lesson.ending.is_empty() {
-        let hidden_rows = draw_ending(context, lesson, &notice, rest, &mut canvas);
+        let hidden_rows = draw_ending(context, lesson, &notice, rest, canvas);
         return Fit { hidden_rows, ..Fit::default() };
     }
     let least = min_figure_height(context, lab, lesson, area.width);
@@ -140,24 +153,24 @@ pub(in crate::tui) fn draw(
     let mut rows = above.rows;
     rows.extend((gap > 0 && !rows.is_empty()).then(Spans::new));
     if has_figure {
-        body = draw_rows(&std::mem::take(&mut rows), body, &mut canvas);
+        body = draw_rows(&std::mem::take(&mut rows), body, canvas);
         let gap = if beneath.rows.is_empty() { 0 } else { gap };
         let kept = beneath.rows.len() as u16 + gap + gap.max(notice.len() as u16);
         fit.figure = split_top(body, body.height.saturating_sub(kept).max(least)).0;
         draw_figure(context, lab, lesson, fit.figure, canvas.buf, &mut drawn.hits);
         // A moving picture changes its height, and the text must not jump with it.
-        let used = if lab.running { fit.figure.height } else { used_rows(fit.figure, &canvas) };
+        let used = if lab.running { fit.figure.height } else { used_rows(fit.figure, canvas) };
         body = split_top(body, used + gap).1;
     }
     let first = rows.len();
     rows.extend(beneath.rows);
     let keys = context.hints().hint(&PAGES);
-    fit.hidden_rows = scroll::draw(&rows, (lesson.scroll, &keys), body, &mut canvas);
+    fit.hidden_rows = scroll::draw(&rows, (lesson.scroll, &keys), body, canvas);
     if let Some((row, choices)) = beneath.choices.filter(|_| fit.hidden_rows == 0) {
         drawn.rows.extend(choices.places(split_top(body, (first + row) as u16).1));
     }
     clear_area(theme, split_bottom(rest, notice.len() as u16).1, canvas.buf);
-    page::draw_last_rows(&notice, rest, &mut canvas);
+    page::draw_last_rows(&notice, rest, canvas);
     fit
 }
 

@@ -11,6 +11,7 @@ use crate::lab::scenario::builtin;
 use crate::lab::text::typography::capitalised;
 use crate::lab::{Reopened, Replay, RunSource, incidents, read_scenario, write_ron};
 use crate::lessons::glossary::See;
+use crate::lessons::short_path::{self, Stop};
 use crate::lessons::{LESSONS, LessonProgress};
 use crate::sim::script::directive::Payload;
 use crate::talks::Talk;
@@ -22,7 +23,7 @@ use crate::{lessons, talks};
 pub(crate) const REVIEW_ENTRY: &str = "review";
 
 /// The user's progress in a lesson.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum LessonStatus {
     Done,
     Started,
@@ -30,6 +31,7 @@ pub(crate) enum LessonStatus {
     Failed,
     /// The lesson is the first one in the course that the user has not started.
     Next,
+    #[default]
     Open,
 }
 
@@ -63,6 +65,14 @@ impl LessonStatus {
         };
         let line = format!("{question} ({minutes} min{status})");
         Some(HomeEntry { protocol: self.id(), ..lesson_entry(name, line) })
+    }
+
+    pub(crate) fn of_short_path(saved: short_path::Saved<'_>) -> LessonStatus {
+        match Stop::current(saved) {
+            Stop::Rest(_) => LessonStatus::Done,
+            _ if short_path::is_followed(saved) => LessonStatus::Started,
+            _ => LessonStatus::Open,
+        }
     }
 
     /// Reads the user's progress status from a lesson's home screen entry.

@@ -104,6 +104,7 @@ pub(crate) struct Context<'a> {
     /// Whether the home screen shows one of its lists.
     pub is_in_home_list: bool,
     pub practice: &'a Practice,
+    pub short_path: builtin_content::LessonStatus,
     /// The talk in progress.
     pub presenter: Option<&'a Presenter>,
     /// The lessons, scenarios and saved runs that can be opened.

@@ -9,6 +9,7 @@ use ratatui::layout::Rect;
 use super::Context;
 use super::startup_options::Start;
 use crate::lessons::progress::Answer;
+use crate::lessons::short_path::Stop;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::lab::Lab;
 use crate::tui::screen_context::front::Front;
@@ -137,6 +138,14 @@ pub(crate) enum Request {
     Saved,
     /// Opens the case or the brief that goes with this lesson.
     Practise(String),
+    /// Goes to the home screen's list of on-call cases and design briefs.
+    PracticeList,
+    /// Goes on along the 30-minute path.
+    Path(Stop),
+    /// Begins or resumes an attempt at the exam.
+    SitExam,
+    /// Starts a cluster, and injects the failure class with this digit.
+    Inject(char),
 }
 
 pub(crate) fn say(text: impl Into<String>) -> Vec<Request> {

@@ -191,6 +191,11 @@ pub fn first_run() -> Scenario {
 }
 
 impl Options {
+    /// Reads the progress of a lesson, and leaves it to `progress` to report a damaged file.
+    pub(crate) fn saved(&self, lesson: &str) -> LessonProgress {
+        (self.kept)(lesson).unwrap_or_default()
+    }
+
     /// Reads the progress of a lesson. Also returns a message if a progress file could not be read.
     pub(crate) fn progress(&self, lesson: &str) -> (LessonProgress, Option<String>) {
         // No lesson has an empty name, so this fails even if another file has the lesson's progress.

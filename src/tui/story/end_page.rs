@@ -8,6 +8,7 @@ use super::page::{draw_footer, title};
 use crate::lab::incidents;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
+use crate::lessons::short_path::Stop;
 use crate::lessons::story::format::Beat;
 use crate::lessons::story::{markup, retry};
 use crate::lessons::{self, LESSONS};
@@ -66,10 +67,23 @@ fn retry_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
 }
 
 fn task_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
-    let task = lessons::task_after(&screen.name)?;
+    let task = screen.task()?;
     let (_, source) = LESSONS.iter().find(|(name, _)| *name == task)?;
     let title = builtin::field(source, "title")?;
     Some(("Your turn", format!("{title}. You inject the fault yourself.")))
+}
+
+fn path_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
+    let text = match screen.next_stop? {
+        Stop::Rest(name) => {
+            format!(
+                "The 30-minute path ends here. The course goes on with {}",
+                lessons::label(name)
+            )
+        }
+        _ => "The 30-minute path goes on with the nine failure classes.".to_owned(),
+    };
+    Some(("Next", text))
 }
 
 /// Lists each label with its text.
@@ -96,6 +110,7 @@ pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
         Some(verdict),
         retry_offer(screen),
         task_offer(screen),
+        path_offer(screen),
         missed,
         story.takeaway.clone().map(|it| ("Remember", it)),
         Some(("Terms", story.terms().join(", "))).filter(|it| !it.1.is_empty()),

@@ -1,6 +1,7 @@
 //! What the keys do in a lesson.
 
 use super::{LEAD_US, LessonScreen};
+use crate::lessons::short_path::Stop;
 use crate::lessons::story::format::Beat;
 use crate::lessons::{self, Exercise};
 use crate::tui::input::action::Action;
@@ -33,7 +34,15 @@ impl LessonScreen {
     }
 
     pub(super) fn next_lesson(&self) -> Option<&str> {
+        if self.next_stop.is_some() {
+            return None;
+        }
         lessons::next_in_course(&self.name).or(self.player.story.next.as_deref())
+    }
+
+    /// Returns the task that follows the lesson. The 30-minute path has no time for it.
+    pub(super) fn task(&self) -> Option<&'static str> {
+        lessons::task_after(&self.name).filter(|_| self.next_stop.is_none())
     }
 
     pub(super) fn exercise(&self) -> Option<Exercise> {
@@ -54,9 +63,12 @@ impl LessonScreen {
                 Vec::new()
             }
             _ if command == self.task_command()
-                && let Some(task) = lessons::task_after(&self.name) =>
+                && let Some(task) = self.task() =>
             {
                 open(task)
+            }
+            Command::OPEN | Command::Skip if let Some(stop) = self.next_stop => {
+                vec![Request::Close, Request::Path(stop)]
             }
             Command::OPEN | Command::Skip => {
                 self.next_lesson().map_or_else(|| vec![Request::Close], open)
@@ -99,8 +111,10 @@ impl LessonScreen {
             Some(index) => self.choose(index, context),
             None if !self.player.may_go_on() => {
                 let hints = context.hints();
+                let cost =
+                    if self.player.beat().is_scored() { ", and counts as wrong" } else { "" };
                 say(format!(
-                    "Press the number of a choice. {} shows the answer.",
+                    "Press the number of a choice. {} shows the answer{cost}.",
                     hints.name(Command::Skip)
                 ))
             }
@@ -114,6 +128,17 @@ impl LessonScreen {
                 self.save(context)
             }
         }
+    }
+
+    fn skip_offer(&self) -> Offer {
+        if self.player.beat().is_scored() {
+            return Offer::new(
+                &[Command::Skip],
+                "give up",
+                "Shows the answer, and counts as wrong.",
+            );
+        }
+        Offer::of(Command::Skip, "show me")
     }
 
     fn has_choices(&self) -> bool {
@@ -185,10 +210,14 @@ impl Commands for LessonScreen {
         let (player, count) = (&self.player, self.player.beat().choices().len());
         let back = Offer::new(&[Command::StepBack], "back", "Goes back one step.");
         let all = if player.is_over {
-            let next = if self.next_lesson().is_some() { "next lesson" } else { "finish" };
+            let next = match self.next_stop {
+                Some(Stop::Class(_)) => "next: the nine classes",
+                None if self.next_lesson().is_none() => "finish",
+                _ => "next lesson",
+            };
             let (leave, has_failed) = ("Leaves this lesson.", !player.passes());
             let offers = player.story.exercises.len() + player.story.moments.len();
-            let has_task = lessons::task_after(&self.name).is_some();
+            let has_task = self.task().is_some();
             let retry = Offer::new(&[Command::OPEN], "retry", "Asks only what you need to pass.");
             let task = Offer::new(&[self.task_command()], "your turn", "Opens this lesson's task.");
             let onwards = if has_failed || has_task { Command::Skip } else { Command::OPEN };
@@ -225,7 +254,7 @@ impl Commands for LessonScreen {
                 Some(back),
                 (player.turn().frames.len() > 1).then_some(replay),
                 Some(Offer::new(&[Command::OpenLab], "lab", "Opens this run in the lab.")),
-                (!player.may_go_on()).then(|| Offer::of(Command::Skip, "show me")),
+                (!player.may_go_on()).then(|| self.skip_offer()),
             ]
         };
         let leave =

@@ -17,6 +17,7 @@ use ratatui::layout::Rect;
 
 pub(crate) use check::{check, unknown_names};
 
+use crate::lessons::short_path::Stop;
 use crate::lessons::story::Story;
 use crate::lessons::story::format::Member;
 use crate::lessons::story::player::Player;
@@ -42,6 +43,8 @@ pub(crate) struct LessonScreen {
     dashboard: Option<(Member, Dashboard)>,
     /// The error in the lesson's file, if an edit made it invalid.
     pub file_error: Option<String>,
+    /// What follows the lesson, if the learner is on the 30-minute path.
+    pub next_stop: Option<Stop>,
 }
 
 impl LessonScreen {
@@ -56,6 +59,7 @@ impl LessonScreen {
             scroll: 0,
             dashboard,
             file_error,
+            next_stop: None,
         };
         screen.begin_motion(0);
         screen

@@ -76,7 +76,7 @@ fn review_asks_due_questions_once_per_day() {
     for key in [KeyCode::Char('1'), KeyCode::Char('3'), KeyCode::Char('x'), KeyCode::Enter] {
         press(&mut state, key);
     }
-    let message = state.toast.as_ref().expect("it says how it went").text.clone();
+    let message = text(&mut state, 80, 24);
     assert!(state.lab.is_none() && message.contains("of 1 correct"), "{message}");
     state.open(Start::Review);
     let message = &state.toast.as_ref().expect("it says why it doesn't begin").text;

@@ -106,13 +106,6 @@ impl PageWriter<'_> {
 
 /// Formats the score of the first answers, with the pass mark.
 fn score_line(tutor: &Tutor) -> String {
-    if let [cases, questions] = tutor.halves()
-        && cases.asked > 0
-    {
-        let [cases, questions] = [cases, questions]
-            .map(|it| format!("{} of {} (pass mark {})", it.right, it.asked, it.needed()));
-        return format!("Cases {cases}, decisions {questions}. Each half must pass.");
-    }
     let score = tutor.score();
     let skipped = tutor.checks().filter(|(_, answer)| answer.choice.is_none()).count();
     let skipped = if skipped > 0 { format!(", {skipped} skipped") } else { String::new() };
@@ -130,12 +123,8 @@ fn score_line(tutor: &Tutor) -> String {
 /// Lists the lessons that the exam's wrongly answered questions are about.
 fn lessons_to_revisit(tutor: &Tutor) -> Option<String> {
     let missed = tutor.checks().filter(|(_, answer)| !answer.right);
-    let mut lessons: Vec<(Option<usize>, &str)> = missed
-        .filter_map(|(step, _)| step.recommended_lesson())
-        .map(|name| (crate::lessons::LESSONS.iter().position(|(known, _)| *known == name), name))
-        .collect();
-    lessons.sort_unstable();
-    lessons.dedup();
-    let labels: Vec<String> = lessons.iter().map(|(_, name)| crate::lessons::label(name)).collect();
+    let names =
+        crate::lessons::in_course_order(missed.filter_map(|(step, _)| step.recommended_lesson()));
+    let labels: Vec<String> = names.into_iter().map(crate::lessons::label).collect();
     (!labels.is_empty()).then(|| format!("{}.", labels.join("; ")))
 }

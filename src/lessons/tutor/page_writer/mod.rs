@@ -28,6 +28,7 @@ const GOAL_MISSED: &str = "That does not meet the goal. Press r to try something
 const PLAYING_OUT: &str = "Watch what that does.";
 /// Shown instead of the feedback during an exam.
 const RECORDED: &str = "Your answer is recorded. The feedback comes at the end.";
+const SKIPPED: &str = "You skipped this question, so it counts as wrong.";
 /// Shown while the run plays to the outcome of a question.
 const HOW_IT_ENDS: &str = "Watch how it ends.";
 
@@ -97,6 +98,17 @@ impl Tutor {
         self.withheld_feedback.get_or_insert_default().insert(name, blocks);
     }
 
+    /// Says what it costs to leave the current question unanswered.
+    fn skip_label(&self) -> &'static str {
+        if self.withholds_feedback() {
+            "skip (counts as wrong)"
+        } else if self.is_check(self.current_step()) {
+            "give up"
+        } else {
+            "show me"
+        }
+    }
+
     fn available_actions(&self) -> Vec<Offer> {
         let mut offers = Vec::new();
         let mut offer = |input: Input, key: &str, does: &'static str| {
@@ -130,11 +142,11 @@ impl Tutor {
                 if let Some(last) = step.probes().len().checked_sub(1) {
                     offer(Input::Probe(last), &format!("a-{}", letter(last)), "try it");
                 }
-                offer(Input::Skip, "x", "show me");
+                offer(Input::Skip, "x", self.skip_label());
             }
             (LessonStep::Label(_), _) => {
                 offer(Input::Digit(3), "1-3", "choose");
-                offer(Input::Skip, "x", "show me");
+                offer(Input::Skip, "x", self.skip_label());
             }
             (LessonStep::Do(task), _) => {
                 if self.hints_shown < task.hints.len() && self.completes_at.is_none() {
@@ -240,7 +252,9 @@ impl PageWriter<'_> {
         let response = self.tutor.answers.get(question.name);
         self.blocks.push(Block::Question(text));
         if is_answered && self.tutor.withholds_feedback() {
-            return self.blocks.push(Block::Text(RECORDED.to_owned()));
+            let is_skipped = response.is_some_and(|answer| answer.choice.is_none());
+            let text = if is_skipped { SKIPPED } else { RECORDED };
+            return self.blocks.push(Block::Text(text.to_owned()));
         } else if is_answered {
             if self.tutor.current_step().has_open_experiments() {
                 self.write_experiments();

@@ -56,7 +56,7 @@ pub(super) static SCREENS: &[Definition] = &[
         .on(&[Debrief, Design]),
     define(Command::Hint, "hint", "hint", &["i"], "Shows the next hint.")
         .on(&[Lesson, OnCall, Design]),
-    define(Command::Skip, "skip", "show me", &["x"], "Skips ahead, or shows the answer.")
+    define(Command::Skip, "skip", "show me", &["x"], "Skips ahead, or gives up on a question, which then counts as wrong.")
         .on(&[Lesson, Story]),
     define(Command::SkipTask, "skip-task", "skip the task", &["n"],
         "Goes on with the course, without this task.")

@@ -13,6 +13,7 @@ use crate::tui::input::Code;
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::oncall::OnCall;
+use crate::tui::results::ExamResult;
 use crate::tui::story::LessonScreen;
 use crate::tui::{Options, Start, State, app};
 
@@ -38,9 +39,9 @@ fn answer(state: &mut State, is_right: bool) {
 }
 
 /// Calls every case a false alarm, and tries to change each answer afterwards.
-fn sit_exam(knows_designs: bool) -> Tutor {
+fn sit_exam(knows_designs: bool) -> String {
     let mut state = begin(EXAM);
-    while state.screen().is_some() || !guide(&state).is_over() {
+    while state.app().top_as::<ExamResult>().is_none() {
         if state.screen().is_some() {
             while state.is_busy() {
                 app::tick(&mut state, 33_000, &mut || true);
@@ -50,24 +51,24 @@ fn sit_exam(knows_designs: bool) -> Tutor {
             let why: String = asked.options.iter().map(|option| option.why().to_owned()).collect();
             answer(&mut state, knows_designs);
             assert!(!guide(&state).page.plain().contains(&why), "feedback waits for the end");
-            for key in [Code::Enter, Code::Backspace] {
+            for key in [Code::Backspace, Code::Enter] {
                 app::input(&mut state, key);
             }
             answer(&mut state, !knows_designs);
         }
         app::input(&mut state, Code::Enter);
     }
-    assert!(!guide(&state).page.plain().contains("You can now"));
-    guide(&state).tutor().clone()
+    screen(&mut state)
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_first_answer_counts_and_designs_alone_do_not_pass_the_exam() {
     let [weak, strong] = [false, true].map(sit_exam);
-    assert_eq!(weak.halves().map(|it| (it.asked, it.needed())), [(6, 4), (11, 8)]);
-    assert_eq!([&weak, &strong].map(|it| it.halves()[1].right), [0, 11]);
-    assert!(!strong.passes());
+    assert!(weak.contains(" 0 of 11 design decisions (pass mark 8)"), "{weak}");
+    assert!(strong.contains("11 of 11 design decisions"), "{strong}");
+    assert!(strong.contains("of 6 on-call cases (pass mark 4)"), "{strong}");
+    assert!(strong.contains("Not passed") && !strong.contains("complete"), "{strong}");
 }
 
 #[test]

@@ -28,8 +28,15 @@ use crate::{design, lessons};
 
 const STOPPED: &str = "Stopped. Your place in the lesson is saved.";
 
-/// Opens a lesson at its saved position, or shows why it cannot be opened.
+/// Opens a lesson at its saved position, or shows why it cannot be opened. An exam that has been taken
+/// opens at its result.
 pub fn open(state: &mut State, name: &str) {
+    if name != lessons::EXAM || !controllers::exam::show_saved_result(state) {
+        resume(state, name);
+    }
+}
+
+pub(super) fn resume(state: &mut State, name: &str) {
     let (own, wrong) = match controllers::load_user_lessons::find(state, name) {
         Some(own) => (own.lesson.clone(), own.wrong.clone()),
         None => (None, None),
@@ -50,10 +57,7 @@ pub fn open(state: &mut State, name: &str) {
         let setback = Setback::of_player(&player);
         let mut screen = LessonScreen::new(name.to_owned(), player);
         screen.file_error = wrong;
-        // Like a run, it keeps the screen that it was opened from.
-        state.make_way_for_run();
-        state.lab = None;
-        state.push_screen(screen);
+        state.replace_run(screen);
         return report_setback(state, setback);
     }
     if name == lessons::EXAM {
@@ -134,6 +138,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             perform(state, Command::Hint);
         }
         Command::OPEN if lesson.offers(Command::Hint) => step(state, Input::Hint),
+        Command::SkipTask if !lesson.offers(command) => return false,
         Command::SkipTask if let Some(next) = lesson.after_skipping() => open(state, next),
         Command::OpenIncident if let Some(name) = lesson.incident() => {
             let start = builtin_content::open_incident(name);
@@ -213,6 +218,9 @@ pub fn step(state: &mut State, input: Input) {
     if input == Input::Next && lesson.tutor().is_reviewed() && lesson.review.is_some() {
         return controllers::run_spaced_review::finish_question(state);
     }
+    if input == Input::Next && lesson.is_over() && lesson.leads_to_case {
+        return controllers::on_call::open(state, None, None);
+    }
     if let Some(next) = lesson.next_lesson().filter(|_| input == Input::Next) {
         let next = next.to_owned();
         return open(state, &next);
@@ -237,11 +245,21 @@ fn pass_on(state: &mut State, input: Input) {
         // Clear the home screen's cached list, so that it is rebuilt with this lesson marked as
         // done.
         state.home.listed = None;
+        controllers::exam::show_new_result(state);
     }
     if let Some(refused) = refused {
         state.say(refused);
     }
     ask_for_a_reason(state);
+}
+
+/// Saves a task as soon as it is solved, because the learner may leave without its explanation.
+pub(in crate::tui::app) fn save_if_solved(state: &mut State) {
+    let lesson = state.lab.as_mut().and_then(|lab| lab.guide.as_mut());
+    if lesson.is_some_and(|lesson| lesson.pass_if_solved()) {
+        save_progress(state);
+        state.home.listed = None;
+    }
 }
 
 /// Saves the learner's progress.

@@ -1,11 +1,35 @@
-//! Runs the on-call cases of the exam and of its rehearsal, whose other steps are those of a lesson.
+//! Runs the on-call cases of the exam and of its rehearsal, and shows the exam's result. Their other
+//! steps are those of a lesson.
 
 use std::hash::{BuildHasher, RandomState};
 
+use super::drive_lesson;
 use crate::lessons::{EXAM, GUIDED_CASE, LESSONS};
 use crate::oncall::course::{exam_case, guided_case};
 use crate::tui::app::state::State;
 use crate::tui::oncall::OnCall;
+use crate::tui::results::ExamResult;
+
+/// Begins or resumes an attempt, also if an earlier one has a result.
+pub(in crate::tui::app) fn sit(state: &mut State) {
+    drive_lesson::resume(state, EXAM);
+}
+
+/// Shows the result of the latest finished attempt. Returns whether there is one.
+pub(super) fn show_saved_result(state: &mut State) -> bool {
+    let Some(result) = ExamResult::of(&state.progress(EXAM)) else { return false };
+    state.replace_run(result);
+    true
+}
+
+/// Shows the result of the attempt that has just ended, even if it could not be saved.
+pub(super) fn show_new_result(state: &mut State) {
+    let Some(lab) = state.lab.as_deref() else { return };
+    let Some(lesson) = lab.guide.as_ref().filter(|lesson| lesson.name == EXAM) else { return };
+    if let Some(result) = ExamResult::of(&lesson.tutor().progress(lab.session())) {
+        state.replace_run(result);
+    }
+}
 
 /// Opens the case that the current step announces. Returns whether there is one to solve.
 pub(super) fn open_case(state: &mut State) -> bool {

@@ -9,9 +9,13 @@ mod course_tests;
 pub mod design;
 pub mod drive_lesson;
 #[cfg(test)]
+mod ending_tests;
+#[cfg(test)]
 mod evidence_tests;
-mod exam;
+pub(super) mod exam;
 pub mod help_text;
+#[cfg(test)]
+mod learner;
 pub mod load_user_lessons;
 pub(crate) mod manual;
 pub mod navigate_talk;
@@ -24,5 +28,8 @@ pub mod palette_keys;
 mod path_tests;
 pub(crate) mod prompt_keys;
 pub(crate) mod run_spaced_review;
+pub(super) mod short_path;
+#[cfg(test)]
+mod short_path_tests;
 mod talk_keys;
 pub(crate) mod what_if;

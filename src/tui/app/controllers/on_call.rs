@@ -1,5 +1,7 @@
 //! Opens on-call cases.
 
+use super::drive_lesson;
+use crate::lessons::GUIDED_CASE;
 use crate::oncall::case::number::{CaseNumber, Level};
 use crate::oncall::course::classes_taught;
 use crate::tui::app::state::State;
@@ -23,6 +25,14 @@ pub(crate) fn open(state: &mut State, number: Option<CaseNumber>, level: Option<
     let (case, damage) = OnCall::deal(number, level, state.app().top_as(), &state.options);
     state.open_screen(case);
     damage.into_iter().for_each(|text| state.say(text));
+}
+
+/// Opens the guided case as practice, which leads to another case instead of the exam.
+pub(super) fn open_guided(state: &mut State) {
+    drive_lesson::open(state, GUIDED_CASE);
+    if let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_mut()) {
+        lesson.leads_to_case = lesson.name == GUIDED_CASE;
+    }
 }
 
 /// Opens an easy case of a class that the course has taught by the end of `lesson`.

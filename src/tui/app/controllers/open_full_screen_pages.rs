@@ -115,7 +115,7 @@ const INJECT_AT: Instant = Instant(2_000_000);
 
 /// Starts the default cluster and injects the default fault of the failure class bound to the key
 /// `digit`.
-fn start_with_fault(state: &mut State, digit: char) {
+pub(in crate::tui::app) fn start_with_fault(state: &mut State, digit: char) {
     let Some(variant) = action::variants(digit).next() else { return };
     leave(state);
     state.discard_run(move |state| {

@@ -13,6 +13,7 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::oncall::saved_history;
+use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::screen_context::startup_options::HomeEntry;
 use crate::tui::screen_context::{OpenScreen, Practice, builtin_content};
 use crate::tui::widgets::scroll::PAGE_ROWS;
@@ -28,7 +29,9 @@ pub fn list(state: &mut State) {
     let (designs, _) = state.options.progress(records::PROGRESS_NAME);
     let passed = design::all().iter().filter(|it| records::best_cost(&designs, it).is_some());
     let cases = saved_history(&state.options).0.recent(usize::MAX).1;
+    let short_path = LessonStatus::of_short_path(&|name| state.options.saved(name));
     let app = state.app_mut();
+    app.short_path = short_path;
     app.practice = Practice { cases, briefs: passed.map(|it| it.name.as_str()).collect() };
     app.showcase.get_or_insert_with(Showcase::new);
     if app.places.is_some() {
@@ -104,6 +107,8 @@ pub(crate) fn choose(state: &mut State, index: usize) {
             let steady = name_lookup::protocol(name).map(builtin::steady);
             state.open_or_report(steady.and_then(|it| builtin_content::named(&it)));
         }
+        Target::ShortPath => state.replace_screens(controllers::short_path::resume),
+        Target::GuidedCase => state.discard_run(controllers::on_call::open_guided),
         Target::OnCall => state.replace_screens(|it| controllers::on_call::open(it, None, None)),
         Target::Design(brief) => {
             let open = move |it: &mut State| {
@@ -119,6 +124,13 @@ pub(crate) fn choose(state: &mut State, index: usize) {
         }),
     }
     select(state, next);
+}
+
+/// Shows the list of on-call cases and design briefs.
+pub(in crate::tui::app) fn show_practice(state: &mut State) {
+    state.place = OpenScreen::Home;
+    list(state);
+    select(state, home::first_of(Page::Practice, &entries(&state.context())));
 }
 
 /// Opens a lesson or scenario from the home screen's list.

@@ -1,18 +1,21 @@
 //! Runs a spaced-repetition review: asks a question on each lesson that is due.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use crate::lessons::{LESSONS, Tutor, review_plan};
+use crate::lessons::{LESSONS, LessonProgress, Tutor, review_plan};
 use crate::tui::app::state::State;
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::{LessonController, Review};
-use crate::tui::screen_context::OpenScreen;
+use crate::tui::results::ReviewResult;
+
+fn saved_progress(state: &mut State) -> BTreeMap<String, LessonProgress> {
+    LESSONS.iter().map(|(name, _)| ((*name).to_owned(), state.progress(name))).collect()
+}
 
 /// Starts a review, or reports that nothing is due.
 pub(crate) fn open(state: &mut State) {
     let (_, damage) = state.options.progress("");
-    let saved =
-        LESSONS.iter().map(|(name, _)| ((*name).to_owned(), state.progress(name))).collect();
+    let saved = saved_progress(state);
     let remaining = VecDeque::from(review_plan::due(&saved, (state.options.today)()));
     if remaining.is_empty() {
         let nothing = "nothing is due: a review asks about built-in lessons that you have taken";
@@ -37,10 +40,10 @@ fn next_question(state: &mut State, mut review: Review) {
             return state.open_run(lab);
         }
     }
-    state.lab = None;
-    state.place = OpenScreen::Home;
+    let today = (state.options.today)();
+    let next = review_plan::next_day(&saved_progress(state), today);
     state.home.listed = None;
-    state.say(format!("Review complete: {} of {} correct.", review.correct_count, review.of));
+    state.replace_run(ReviewResult::new(review.results, today, next));
 }
 
 /// Records the result of the current question and moves to the next.
@@ -48,7 +51,7 @@ pub(crate) fn finish_question(state: &mut State) {
     let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_mut()) else { return };
     let Some((topic, mut review)) = lesson.review.take() else { return };
     let is_right = lesson.answered_correctly(topic.question);
-    review.correct_count += usize::from(is_right);
+    review.results.push((topic.lesson, is_right));
     for (lesson, key) in topic.schedules() {
         let mut kept = state.progress(lesson);
         kept.reviewed(key, is_right, (state.options.today)());

@@ -5,9 +5,11 @@
 
 mod class_descriptions;
 mod lesson_diagram;
+mod tour;
 mod view;
 
 pub(in crate::tui) use lesson_diagram::{draw_overview, overview_height};
+pub(in crate::tui) use tour::ClassTour;
 
 use self::class_descriptions::{ClassDescription, NESTED_CLASS_COUNT, PROFILES};
 use super::{BoardRequest, tolerance_cells};

@@ -55,35 +55,46 @@ impl Taxonomy {
         let injected = format!("you have injected {count} of {} classes", PROFILES.len());
         let body = boards::draw_title(theme, "The nine failure classes", &injected, area, buf);
         let is_wide = body.width >= TWO_COLUMN_WIDTH;
-        let width = if is_wide { (body.width * 2 / 5 + 6).min(72) } else { body.width };
-        let needs = |roomy| classes_height(theme, width, roomy);
+        let needs = |roomy| classes_height(theme, classes_width(body.width), roomy);
         let with_table = [true, false]
             .into_iter()
             .find(|roomy| is_wide && needs(*roomy) + TABLE_MIN <= body.height);
         if with_table.is_none() && self.selected_row.is_some() {
             let (table, panel) = split_top(body, (body.height * 3 / 5).min(TABLE_MAX));
             self.draw_table(theme, table, buf);
-            return self.draw_panel(context, panel, buf);
+            return self.draw_panel(context, Command::OPEN, panel, buf);
         }
-        let roomy = with_table.unwrap_or(is_wide && needs(true) <= body.height);
         let mut upper = body;
-        if with_table.is_some() {
+        if let Some(roomy) = with_table {
             let (top, table) =
                 split_top(body, needs(roomy).max(body.height.saturating_sub(TABLE_MAX + 1)));
             upper = top;
             self.draw_table(theme, split_top(table, u16::from(table.height > TABLE_MIN)).1, buf);
         }
+        self.draw_classes_and_panel(context, Command::OPEN, upper, buf, drawn);
+    }
+
+    /// Draws the classes, and the selected one's description. `inject` is the command that injects it.
+    pub(super) fn draw_classes_and_panel(
+        &self,
+        context: &Context<'_>,
+        inject: Command,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) {
+        let is_wide = area.width >= TWO_COLUMN_WIDTH;
+        let width = classes_width(area.width);
+        let needs = |roomy| classes_height(context.theme, width, roomy);
         let (classes, panel) = if is_wide {
-            let panel = Rect { x: upper.x + width + 1, width: upper.width - width - 1, ..upper };
-            (Rect { width, ..upper }, panel)
+            let panel = Rect { x: area.x + width + 1, width: area.width - width - 1, ..area };
+            (Rect { width, ..area }, panel)
         } else {
-            split_top(
-                upper,
-                if needs(false) + PANEL_MIN <= upper.height { needs(false) } else { 0 },
-            )
+            split_top(area, if needs(false) + PANEL_MIN <= area.height { needs(false) } else { 0 })
         };
-        self.draw_classes(theme, roomy, classes, buf, drawn);
-        self.draw_panel(context, panel, buf);
+        let roomy = is_wide && needs(true) <= area.height;
+        self.draw_classes(context.theme, roomy, classes, buf, drawn);
+        self.draw_panel(context, inject, panel, buf);
     }
 
     /// Draws the failure classes in three parts: nested boxes for the classes that include one
@@ -106,7 +117,7 @@ impl Taxonomy {
 
     /// Draws the details panel. It describes the selected table cell if the table has the
     /// focus, and otherwise describes the selected failure class.
-    fn draw_panel(&self, context: &Context<'_>, area: Rect, buf: &mut Buffer) {
+    fn draw_panel(&self, context: &Context<'_>, inject: Command, area: Rect, buf: &mut Buffer) {
         let (theme, profile) = (context.theme, self.profile());
         let inner = area.inner(Margin::new(2, 1));
         let mut prose = Prose::new(theme, inner.width);
@@ -114,7 +125,7 @@ impl Taxonomy {
             tolerance_cells::describe(cell, &mut prose);
             format!(" {}: {} ", tolerance_cells::title(cell), cell.verdict.word())
         } else {
-            describe(context, profile, &mut prose, inner);
+            describe(context, profile, inject, &mut prose, inner);
             format!(" {} ", capitalised(&profile.term().name))
         };
         let block = Block::bordered().border_type(BorderType::Rounded).title(title);
@@ -213,6 +224,10 @@ pub(super) fn nest_height(roomy: bool) -> u16 {
     NESTED_CLASS_COUNT as u16 * (2 + u16::from(roomy))
 }
 
+fn classes_width(screen: u16) -> u16 {
+    if screen >= TWO_COLUMN_WIDTH { (screen * 2 / 5 + 6).min(72) } else { screen }
+}
+
 /// Returns the height of the whole list of failure classes: the nested boxes, the note on
 /// exceptions to the nesting, and the remaining classes, with headings.
 fn classes_height(theme: &Theme, width: u16, roomy: bool) -> u16 {
@@ -233,6 +248,7 @@ fn nesting_note(theme: &Theme, width: u16) -> Prose<'_> {
 fn describe<'a>(
     context: &Context<'a>,
     profile: &ClassDescription,
+    inject: Command,
     prose: &mut Prose<'a>,
     area: Rect,
 ) {
@@ -266,7 +282,7 @@ fn describe<'a>(
             (StyleRole::Text, text),
         );
     };
-    offer(Command::OPEN, "inject it into a live cluster");
+    offer(inject, "inject it into a live cluster");
     if let See::Lesson(name) = &term.see {
         offer(Command::ClassLesson, &crate::lessons::label(name));
     }

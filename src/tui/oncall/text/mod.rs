@@ -16,7 +16,7 @@ pub(super) use self::guidance::{
     shedding, terms,
 };
 pub(super) use self::marks::{Grade, Verdict};
-pub(crate) use self::report::Report;
+pub(crate) use self::report::{Report, finding};
 pub(crate) use self::symptoms::titles;
 pub(super) use self::symptoms::{logged, page, paged, source, steps, time};
 #[cfg(feature = "terminal")]

@@ -97,20 +97,6 @@ impl Report {
         let fault = |fault: &Fault| {
             format!("{}: {}.", capitalised(fault.kind.class().title()), truth::story(system, fault))
         };
-        let finding = |(fault, answer): (&Fault, &Answer)| {
-            let (name, clue) = (
-                capitalised(&truth::name(system, fault)),
-                clues::clue(system, &answer.finding.clue),
-            );
-            if answer.twins.is_empty() || fault.nodes.len() > 1 {
-                format!("{name}: {clue}.")
-            } else {
-                format!(
-                    "{name}, {}. All that showed at first: {clue}.",
-                    truth::short_name(fault.kind)
-                )
-            }
-        };
         let (all, begun) = (&debrief.comparison, since_page(debrief, case.solved_at()));
         let mut order: Vec<usize> = (0..all.outcomes.len()).collect();
         order.order_by_key(|it| {
@@ -132,7 +118,7 @@ impl Report {
             bystander: bystanders::of_faults(system, &bystanders.of_faults),
             recommendation: advice::recommendation(debrief),
             open: advice::open(debrief),
-            findings: pairs().map(finding).collect(),
+            findings: pairs().map(|(fault, answer)| finding(system, fault, answer)).collect(),
             faults: case.story.faults.iter().map(fault).collect(),
             errors: errors(debrief),
             failures: vec![failure(debrief)],
@@ -179,6 +165,16 @@ impl Report {
             .collect::<Vec<_>>()
             .join(" ")
     }
+}
+
+/// Names a fault, with the evidence that decided it.
+pub(crate) fn finding(system: System, fault: &Fault, answer: &Answer) -> String {
+    let name = capitalised(&truth::name(system, fault));
+    let clue = clues::clue(system, &answer.finding.clue);
+    if answer.twins.is_empty() || fault.nodes.len() > 1 {
+        return format!("{name}: {clue}.");
+    }
+    format!("{name}, {}. All that showed at first: {clue}.", truth::short_name(fault.kind))
 }
 
 fn since_page(debrief: &Debrief, at: Instant) -> u64 {

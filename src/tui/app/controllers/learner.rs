@@ -1,0 +1,75 @@
+//! A learner for tests, whose progress outlasts each start of the program.
+
+use std::cell::{Cell, RefCell};
+
+use super::course_tests::screen_of;
+use super::open_home_selection;
+use crate::lessons::{LessonProgress, Progress};
+use crate::tui::input::Code;
+use crate::tui::screen_context::builtin_content;
+use crate::tui::screen_context::screen::Screen;
+use crate::tui::{Options, Start, State, app};
+
+thread_local! {
+    pub(super) static SAVED: RefCell<Progress> = RefCell::default();
+    /// Days since the Unix epoch. The first value is 5 January 2027.
+    pub(super) static TODAY: Cell<u32> = const { Cell::new(20_823) };
+}
+
+pub(super) fn saved(name: &str) -> LessonProgress {
+    SAVED.with_borrow(|progress| progress.lessons.get(name).cloned().unwrap_or_default())
+}
+
+pub(super) fn start(start: Start) -> State {
+    let options = Options {
+        listing: || SAVED.with_borrow(|saved| builtin_content::course(&saved.lessons, TODAY.get())),
+        open: |kind, name| builtin_content::lesson(kind, name).ok_or_else(String::new),
+        kept: |name| Ok(saved(name)),
+        keep: |name, now| {
+            SAVED.with_borrow_mut(|saved| {
+                saved.lessons.entry(name.to_owned()).or_default().go_on(now.clone());
+            });
+            Ok(())
+        },
+        today: || TODAY.get(),
+        ..Options::default()
+    };
+    let mut state = State::new(start, options).expect("the standard keys");
+    open_home_selection::list(&mut state);
+    state
+}
+
+/// Presses each key, and waits for what it computes.
+pub(super) fn press(state: &mut State, keys: &str) {
+    for key in keys.chars() {
+        let code = match key {
+            '⏎' => Code::Enter,
+            '⎋' => Code::Esc,
+            '\t' => Code::Tab,
+            '↑' => Code::Up,
+            '↓' => Code::Down,
+            '→' => Code::Right,
+            _ => Code::Char(key),
+        };
+        app::input(state, code);
+        while state.screen().is_some_and(Screen::is_busy) {
+            app::tick(state, 33_000, &mut || false);
+        }
+        if state.home.listed.is_none() {
+            open_home_selection::list(state);
+        }
+    }
+}
+
+/// Returns the screen at 80x24.
+pub(super) fn screen(state: &mut State) -> String {
+    screen_of(state, (80, 24))
+}
+
+/// Fails unless the screen has these words, on one row or wrapped.
+#[track_caller]
+pub(super) fn assert_shows(state: &mut State, words: &str) {
+    let screen = screen(state);
+    let unwrapped = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(unwrapped.contains(words), "no `{words}` in\n{screen}");
+}

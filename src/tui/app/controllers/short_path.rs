@@ -1,0 +1,41 @@
+//! Opens the stops of the 30-minute path.
+
+use super::drive_lesson;
+use crate::lessons::short_path::{FIRST_LESSON, LAST_LESSON, PROGRESS_NAME, Stop};
+use crate::tui::app::state::State;
+use crate::tui::boards::taxonomy::ClassTour;
+use crate::tui::story::LessonScreen;
+
+/// Goes to where the learner has left the path. One that is finished starts again.
+pub(super) fn resume(state: &mut State) {
+    match Stop::current(&|name| state.options.saved(name)) {
+        Stop::Rest(_) => open(state, Stop::FirstLesson),
+        stop => open(state, stop),
+    }
+}
+
+pub(in crate::tui::app) fn open(state: &mut State, stop: Stop) {
+    match stop {
+        Stop::FirstLesson => open_lesson(state, FIRST_LESSON, Stop::Class(0)),
+        Stop::Class(place) => state.replace_run(ClassTour::at(place)),
+        Stop::LastLesson => {
+            let next = Stop::after_path(&|name| state.options.saved(name));
+            open_lesson(state, LAST_LESSON, next);
+        }
+        Stop::Rest(name) => return drive_lesson::open(state, name),
+    }
+    if let Err(reason) = (state.options.keep)(PROGRESS_NAME, &stop.progress()) {
+        state.say(reason);
+    }
+    state.home.listed = None;
+}
+
+fn open_lesson(state: &mut State, name: &str, next: Stop) {
+    drive_lesson::open(state, name);
+    // The learner may have stopped waiting for the lesson to open.
+    if let Some(screen) = state.app_mut().top_as_mut::<LessonScreen>()
+        && screen.name == name
+    {
+        screen.next_stop = Some(next);
+    }
+}

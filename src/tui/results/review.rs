@@ -1,0 +1,108 @@
+//! The end of a review: its score, and the date of the next.
+
+use jiff::Span;
+use jiff::civil::{Date, date};
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::{Section, draw_frame, draw_sections, read_aloud};
+use crate::lessons;
+use crate::tui::input::command::{Command, Scope};
+use crate::tui::page;
+use crate::tui::screen_context::Context;
+use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen};
+use crate::tui::views::view_inputs::Drawn;
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::styled_row::{capitalised, count};
+
+const TITLE: &str = "Review complete";
+const EPOCH: Date = date(1970, 1, 1);
+
+#[derive(Debug)]
+pub(crate) struct ReviewResult {
+    /// The lesson of each question, and whether the answer was right.
+    results: Vec<(&'static str, bool)>,
+    /// Today and the day of the next review, in days since the Unix epoch.
+    today: u32,
+    next: Option<u32>,
+    scroll: usize,
+}
+
+impl ReviewResult {
+    pub fn new(results: Vec<(&'static str, bool)>, today: u32, next: Option<u32>) -> ReviewResult {
+        ReviewResult { results, today, next, scroll: 0 }
+    }
+
+    fn next_review(&self) -> Option<String> {
+        let day = self.next?;
+        if day == self.today {
+            return Some("More questions are due today.".to_owned());
+        }
+        let date = EPOCH.checked_add(Span::new().try_days(day).ok()?).ok()?;
+        let days = count((day - self.today) as usize, "day");
+        Some(format!("In {days}, on {} (UTC).", date.strftime("%-d %B %Y")))
+    }
+
+    fn sections(&self) -> Vec<Section> {
+        let mut missed = Vec::new();
+        for (lesson, is_right) in &self.results {
+            if !is_right {
+                missed.push(capitalised(&lessons::label(lesson)));
+            }
+        }
+        let asked = self.results.len();
+        let mut sections = vec![
+            ("Score", vec![format!("{} of {asked} correct.", asked - missed.len())]),
+            ("Next review", self.next_review().into_iter().collect()),
+            ("To revisit", missed),
+        ];
+        sections.retain(|(_, text)| !text.is_empty());
+        sections
+    }
+}
+
+impl Screen for ReviewResult {
+    fn name(&self) -> &str {
+        TITLE
+    }
+
+    fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
+        match command {
+            Command::OPEN | Command::BACK | Command::StepBack => return Some(vec![Request::Close]),
+            Command::UP => self.scroll_by(-1, context),
+            Command::DOWN => self.scroll_by(1, context),
+            _ => return None,
+        }
+        Some(Vec::new())
+    }
+
+    fn scroll_by(&mut self, rows: isize, context: &Context<'_>) {
+        self.scroll = self.scrolled(self.scroll, rows, context);
+    }
+
+    fn draw(
+        &self,
+        context: &Context<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) -> usize {
+        let mut canvas = Canvas { buf, theme: context.theme, area: page::area(area) };
+        let body = draw_frame(TITLE, context, &mut canvas, drawn);
+        draw_sections(&self.sections(), self.scroll, context, body, &mut canvas)
+    }
+
+    fn aloud(&self) -> String {
+        read_aloud(&self.sections())
+    }
+}
+
+impl Commands for ReviewResult {
+    fn scope(&self) -> Scope {
+        Scope::Story
+    }
+
+    fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
+        vec![Offer::new(&[Command::OPEN], "done", "Goes to the home screen.")]
+    }
+}
