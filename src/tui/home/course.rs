@@ -109,7 +109,7 @@ pub(super) fn draw(
         follows_lesson = is_lesson;
         let ink = if index == lesson { StyleRole::Title } else { StyleRole::Text };
         let mut row = line(index, entry, index == selected, ink);
-        if let Some(question) = subtitle(entry).filter(|_| is_wide) {
+        if is_wide && let Some(question) = subtitle(entry) {
             let gap = " ".repeat(usize::from(LESSONS_WIDTH).saturating_sub(spans::width(&row.1)));
             row.1.push((
                 if index == lesson { StyleRole::Text } else { StyleRole::Muted },

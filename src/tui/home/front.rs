@@ -134,12 +134,16 @@ fn draw_cluster(
     };
     let hints = [["Press ", ", and then "], ["Press ", ", then "], ["", ", then "]].map(hint);
     let fitting = hints.iter().find(|it| spans::width(it) <= area.width.into());
-    let key = context.keymap.key(Action::Taxonomy);
-    let classes = spans(&[(bold, &key), (muted, " shows the nine failure classes.")]);
-    let lines = [fitting.filter(|_| is_lab_selected), Some(&classes).filter(|_| !key.is_empty())];
-    for (row, line) in below.rows().skip(1).zip(lines) {
-        let Some(line) = line else { continue };
+    let mut draw_centred = |line: &Spans, offset| {
+        let row = split_top(split_top(below, offset).1, 1).0;
         canvas.line(row.centered_horizontally(Constraint::Length(spans::width(line) as u16)), line);
+    };
+    if is_lab_selected && let Some(hint) = fitting {
+        draw_centred(hint, 1);
+    }
+    let key = context.keymap.key(Action::Taxonomy);
+    if !key.is_empty() {
+        draw_centred(&spans(&[(bold, &key), (muted, " shows the nine failure classes.")]), 2);
     }
 }
 

@@ -121,7 +121,8 @@ pub(in crate::tui) fn draw_step(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) -> Fit {
-    let (theme, area) = (context.theme, canvas.area);
+    let theme = context.theme;
+    let area = canvas.area;
     let notice = page::notice_rows(context.toast.map(|it| theme.tell(it)).as_deref(), area.width);
     if !lesson.ending.is_empty() {
         let hidden_rows = draw_ending(context, lesson, &notice, rest, canvas);

@@ -42,7 +42,10 @@ impl LessonScreen {
 
     /// Returns the task that follows the lesson. The 30-minute path has no time for it.
     pub(super) fn task(&self) -> Option<&'static str> {
-        lessons::task_after(&self.name).filter(|_| self.next_stop.is_none())
+        if self.next_stop.is_some() {
+            return None;
+        }
+        lessons::task_after(&self.name)
     }
 
     pub(super) fn exercise(&self) -> Option<Exercise> {

@@ -2,6 +2,7 @@
 
 use super::course_tests::{guide, screen_of};
 use super::learner::{SAVED, TODAY, assert_shows, press, saved, screen, start};
+use crate::lessons::format::Choice;
 use crate::lessons::{EXAM, LESSONS, LessonProgress, Progress};
 use crate::oncall::case::dealer::Dealer;
 use crate::tui::oncall::OnCall;
@@ -37,7 +38,7 @@ fn sit(state: &mut State, mut cases: usize, decisions: usize) -> Vec<Miss> {
         }
         if let Some(question) = guide(state).tutor().current_step().asked() {
             let options = question.options.to_vec();
-            let right = options.iter().position(|option| option.is_right()).expect("one is");
+            let right = options.iter().position(Choice::is_right).expect("one is");
             let mut choice = right;
             if missed.len() < decisions {
                 choice = (right + 1) % options.len();
@@ -59,7 +60,12 @@ fn sit(state: &mut State, mut cases: usize, decisions: usize) -> Vec<Miss> {
 /// Returns the rows from the picture's heading to the question.
 fn picture(screen: &str) -> Vec<&str> {
     let rows = screen.lines().skip_while(|row| !row.contains("─ t = "));
-    rows.take_while(|row| !row.contains("Which one") && !row.contains("Every node")).collect()
+    rows.take_while(|row| {
+        !["Which one", "Every node", "Clients complain", "This store"]
+            .iter()
+            .any(|text| row.contains(text))
+    })
+    .collect()
 }
 
 /// Lists what a picture says of its run. Its lines depend on the room that it gets.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::course_tests::{guide, screen_of};
 use super::learner::{TODAY, assert_shows, press, saved, screen, start};
 use crate::experiments::tolerance;
-use crate::lessons::story::format::Beat;
+use crate::lessons::story::format::{Beat, Choice};
 use crate::lessons::{GUIDED_CASE, LESSONS};
 use crate::oncall::case::number::Level;
 use crate::oncall::{Class, System};
@@ -21,9 +21,7 @@ fn lesson(state: &State) -> &LessonScreen {
 fn finish(state: &mut State, knows: bool) {
     while !lesson(state).player.is_over {
         let right = match lesson(state).player.beat() {
-            Beat::Ask { options, .. } if knows => {
-                options.iter().position(|option| option.is_right())
-            }
+            Beat::Ask { options, .. } if knows => options.iter().position(Choice::is_right),
             _ => None,
         };
         press(state, &right.map_or("x".to_owned(), |index| (index + 1).to_string()));
