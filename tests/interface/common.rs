@@ -41,6 +41,11 @@ pub fn former_lesson(name: &str) -> faultlab::lessons::Lesson {
 }
 
 pub fn open_former(name: &str) -> State {
+    open_lesson(name, former_file(name))
+}
+
+/// Opens a user's own lesson file, or else the built-in lesson with this name.
+pub fn open_lesson(name: &str, file: Option<std::path::PathBuf>) -> State {
     use faultlab::tui::screen_context::startup_options::{Options, OwnLesson, Start};
     let read_own = |files: &[std::path::PathBuf]| {
         let read = |file: &std::path::PathBuf| OwnLesson {
@@ -49,7 +54,7 @@ pub fn open_former(name: &str) -> State {
         };
         files.iter().map(read).collect()
     };
-    let own = Vec::from_iter(former_file(name));
+    let own = Vec::from_iter(file);
     let start = Start::Lesson(own.first().map_or(name.into(), |it| it.display().to_string()));
     State::new(start, Options { own, read_own, ..Options::default() }).expect("the standard keys")
 }

@@ -6,7 +6,7 @@ use faultlab::lessons::{COURSE, Input, LESSONS};
 use faultlab::tui::State;
 use faultlab::tui::lab::lesson_controller::LessonController;
 
-use crate::common::{former_lesson, open_former as begin, press, text};
+use crate::common::{former_lesson, open_former as begin, open_lesson, press, text};
 
 const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
 
@@ -142,8 +142,13 @@ fn a_task_does_not_accept_a_fault_that_its_text_rules_out() {
 }
 
 #[test]
-fn an_exercise_plays_a_weak_attempt_out_and_says_why_it_fell_short() {
-    let mut state = begin("silence-the-strong");
+fn a_users_exercise_plays_a_weak_attempt_out_and_says_why_it_fell_short() {
+    let folder = tempfile::tempdir().expect("a folder for the test");
+    // It has the name of a built-in exercise, which plays as a task.
+    let file = folder.path().join("silence-the-strong.ron");
+    let stored = include_str!("../../stored/b5197a8c/lessons/b06-silence-the-strong.ron");
+    std::fs::write(&file, stored).expect("written");
+    let mut state = open_lesson("silence-the-strong", Some(file));
     while guide(&state).page.kind != "do" {
         advance(&mut state);
     }
@@ -151,7 +156,10 @@ fn an_exercise_plays_a_weak_attempt_out_and_says_why_it_fell_short() {
     assert!(!guide(&state).page.plain().contains("succeeded"));
     for _ in 0..5_000 {
         faultlab::tui::app::tick(&mut state, 100_000, &mut || false);
-        if guide(&state).page.plain().contains("requests succeeded") {
+        let page = guide(&state).page.plain();
+        if page.contains("requests succeeded") {
+            // A retry is deduplicated in this run, but that is not what tolerates the crash.
+            assert!(!page.contains("idempotency"), "{page}");
             return;
         }
     }

@@ -4,11 +4,10 @@ use super::PageWriter;
 use crate::lab::FaultStatus;
 use crate::lab::parse::translate_ron_errors::a;
 use crate::lessons::Predicate;
-use crate::mechanisms;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::finding::format_count;
 use crate::oracles::{Signal, display_names};
-use crate::sim::{ClientReport, EventKind, Outcome, ProtocolEvent, Span};
+use crate::sim::{ClientReport, EventKind, Outcome, Span};
 
 /// An attempt plays for this long before it is judged.
 const PLAY_OUT: Span = Span::secs(3);
@@ -29,14 +28,10 @@ impl PageWriter<'_> {
             .signals()
             .filter_map(Signal::raised)
             .filter(|it| it.event >= start.next_record());
-        let records = || session.newest_records().take_while(|it| it.at >= *acted);
-        let mechanism = records().filter_map(|it| match it.what {
-            EventKind::Noted(ProtocolEvent::Contained { by, .. }) => Some(by),
-            _ => None,
-        });
-        let served = records().filter(|it| {
+        let records = session.newest_records().take_while(|record| record.at >= *acted);
+        let served = records.filter(|record| {
             matches!(
-                it.what,
+                record.what,
                 EventKind::Client(ClientReport::Returned {
                     outcome: Outcome::Written | Outcome::Read(_),
                     ..
@@ -45,8 +40,8 @@ impl PageWriter<'_> {
         });
         let served = format!("{} succeeded", format_count(served.count(), "request"));
         let is_latent = session.faults().last().is_some_and(|it| it.1 == FaultStatus::Dormant);
-        Some(match (findings.find(|it| Harm::of(it).is_some()), mechanism.last()) {
-            (Some(found), _) => {
+        Some(match findings.find(|finding| Harm::of(finding).is_some()) {
+            Some(found) => {
                 let needed = wanted(goal).map(|it| format!(", but the task needs {}", a(it)));
                 let caused = display_names::for_property(found.property).violation;
                 format!("The run has {}{}.", a(caused), needed.unwrap_or_default())
@@ -55,10 +50,6 @@ impl PageWriter<'_> {
             _ if is_latent => {
                 format!("That fault is still latent: nothing has activated it, and {served}.")
             }
-            (_, Some(by)) => format!(
-                "No guarantee has broken: an error was masked by {}, and {served}.",
-                mechanisms::title(by)
-            ),
             _ => format!("No guarantee has broken: the system tolerates that, and {served}."),
         })
     }
