@@ -126,6 +126,8 @@ impl Shot {
         let stores = effects.iter().filter(|it| is_update && it.turn == Turn::Stores);
         let mut arrivals: Vec<_> = stores.map(|it| (it.who, it.at)).collect();
         arrivals.order_by_key(|it| *it);
+        // A node stores an update again if a corrupt copy replaces the correct one.
+        arrivals.dedup_by_key(|(node, _)| *node);
         Shot {
             followed: Followed { topic, initiator: messages.first().map(|it| it.from), arrivals },
             interest,

@@ -361,6 +361,19 @@ pub(crate) enum Fact {
     ForgeryReaches {
         nodes: usize,
     },
+    StoresCorrupt {
+        key: u64,
+        from: Address,
+    },
+    PassesCorrupt {
+        to: Address,
+    },
+    /// The most nodes that hold a corrupt copy of one update at the same time.
+    CorruptionPeaks {
+        nodes: usize,
+        /// Whether all corrupt copies up to then have had the same value.
+        is_one_value: bool,
+    },
 
     GetsNoAck {
         member: Address,

@@ -84,6 +84,9 @@ const fn is_error(fact: &Fact) -> bool {
         | F::Forges { .. }
         | F::PassesForgery { .. }
         | F::ForgeryReaches { .. }
+        | F::StoresCorrupt { .. }
+        | F::PassesCorrupt { .. }
+        | F::CorruptionPeaks { .. }
         | F::Evicts { .. }
         | F::DropsRequest { .. } => true,
         _ => false,

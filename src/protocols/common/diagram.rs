@@ -259,8 +259,14 @@ pub(crate) struct Curve {
     pub detector: Option<Detection>,
     /// A mark for each node, if the curve counts nodes.
     pub marks: Vec<Option<Mark>>,
-    /// Whether what it counts is the spread of a forgery.
-    pub is_forgery: bool,
+    /// Set if what it counts is the spread of a value that no client wrote.
+    pub false_value: Option<FalseValue>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FalseValue {
+    Forged,
+    Corrupt,
 }
 
 /// What a failure detector makes of the present silence.
@@ -308,6 +314,8 @@ pub(crate) struct Moment<'a> {
     pub record: &'a dyn Fn(EventId) -> Option<&'a Record>,
     pub names: RunNames<'a>,
     pub is_in_lesson: bool,
+    /// Whether a fault may have flipped a bit, and the diagram is to show that.
+    pub shows_corruption: bool,
     /// The first value that was chosen, which the nodes may since have lost.
     pub first_chosen: Option<u64>,
 }
@@ -365,7 +373,12 @@ impl<'a> Moment<'a> {
 
     /// Lists the latest trace records, newest first.
     pub fn recent(&self) -> impl Iterator<Item = &'a Record> {
-        let ids = (0..self.world.next_record().0).rev().take(RECORDS_MAX);
+        self.latest(RECORDS_MAX)
+    }
+
+    /// Lists up to `count` trace records, newest first.
+    pub fn latest(&self, count: usize) -> impl Iterator<Item = &'a Record> {
+        let ids = (0..self.world.next_record().0).rev().take(count);
         ids.map_while(|id| (self.record)(EventId(id)))
     }
 

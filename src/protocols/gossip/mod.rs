@@ -14,6 +14,7 @@
 //! | `rumour.rs` | rumour mongering: spreading rumours and losing interest |
 //! | `anti_entropy.rs` | comparing whole stores |
 //! | `byzantine.rs` | message forgery and bit flips |
+//! | `corruption.rs` | which nodes hold a corrupt copy of an update |
 //! | `status_report.rs` | status summary and inspector report |
 //!
 //! # The problem
@@ -70,6 +71,7 @@
 
 mod anti_entropy;
 mod byzantine;
+pub(crate) mod corruption;
 mod diagram;
 mod event_handlers;
 pub(crate) mod facts;

@@ -83,7 +83,7 @@ pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
             silence,
             levels: [1.0, 2.0, 3.0].map(|level| silence_at(level, phi)),
         }),
-        is_forgery: false,
+        false_value: None,
     };
 
     let suspecting: Vec<u16> =

@@ -156,6 +156,11 @@ impl RunNames<'_> {
         value_name(self.lettered, self.numbers, value)
     }
 
+    /// Returns whether a client has written this value to this key.
+    pub fn is_written(self, key: u64, value: u64) -> bool {
+        self.register.written.contains(&(key, value))
+    }
+
     /// Returns whether both values are named by numbers, and `one` has the higher.
     pub fn looks_newer(self, one: u64, other: u64) -> bool {
         let number = |it| self.numbers.get(&it).filter(|_| letter(self.lettered, it).is_none());

@@ -39,6 +39,8 @@ pub(crate) struct Register {
     pub is_scripted: bool,
     /// The number of each value that a client has written, in the order in which the writes began.
     pub numbers: OrdMap<u64, u32>,
+    /// The key and the value of every write.
+    pub written: OrdSet<(u64, u64)>,
     altered_values: OrdSet<u64>,
     by_hash: OrdMap<u64, Name>,
     /// The number of blocks at each height, or of orders to attack in each slot.
@@ -79,6 +81,7 @@ impl Register {
             scripted_writes: Vec::new(),
             is_scripted: false,
             numbers: OrdMap::new(),
+            written: OrdSet::new(),
             altered_values: OrdSet::new(),
             by_hash: OrdMap::new(),
             rivals: OrdMap::new(),
@@ -151,7 +154,8 @@ impl Register {
 
     /// Gives a new write its letter, if any is left.
     pub fn observe_client(&mut self, report: &ClientReport) {
-        let ClientReport::Called { call, op: Op::Write { value, .. } } = *report else { return };
+        let ClientReport::Called { call, op: Op::Write { key, value } } = *report else { return };
+        self.written.insert((key, value));
         let is_new = !self.altered_values.contains(&value);
         let write = ((call.client, call.serial), is_new.then_some(value));
         if matches!(call.client, Address::Client(_)) && self.first_writes.len() < LETTERS {

@@ -269,6 +269,7 @@ const fn states_finding(fact: &Fact) -> bool {
             | F::ReadsOlder { .. }
             | F::Evicts { .. }
             | F::ForgeryReaches { .. }
+            | F::StoresCorrupt { .. }
     )
 }
 

@@ -4,10 +4,11 @@
 mod tests;
 
 use super::Session;
+use crate::faults::FaultSpec;
 use crate::oracles::errors::atomic_commit::outcomes::AC1_PROPERTY;
 use crate::protocols::common::diagram::Moment;
 pub(crate) use crate::protocols::common::diagram::{
-    Body, Cell, Column, Curve, Diagram, Fact, Mark, NONE, POINTS, Storage, Table, Tone,
+    Body, Cell, Column, Curve, Diagram, Fact, FalseValue, Mark, NONE, POINTS, Storage, Table, Tone,
 };
 use crate::protocols::common::topic::Followed;
 use crate::sim::{Address, LogRow, NodeSnapshot, ProcessState, WorldSnapshot};
@@ -104,7 +105,15 @@ impl Session {
             record: &|id| self.record(id),
             names: self.names(),
             is_in_lesson: self.is_in_lesson(),
+            // A lesson's text describes the diagram as it was when the lesson was written.
+            shows_corruption: is_faulty && self.has_bit_flips(),
             first_chosen: first_decision.and_then(|it| self.chosen_value(it.event)),
+        })
+    }
+
+    fn has_bit_flips(&self) -> bool {
+        self.faults().iter().any(|(fault, _)| {
+            matches!(fault.spec.inner(), FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. })
         })
     }
 

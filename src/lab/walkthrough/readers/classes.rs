@@ -4,7 +4,9 @@
 //! story keeps of that reaction only what it has room for, beside the events that set its class apart.
 
 use super::failover::{self, Failover};
-use super::{EVENTS_MAX, Events, byzantine, clients, detectors, hits, lost_data, quorum, recovery};
+use super::{
+    EVENTS_MAX, Events, byzantine, clients, detectors, gossip, hits, lost_data, quorum, recovery,
+};
 use crate::faults::{Effect, FaultSpec};
 use crate::lab::assessment::{FaultEffect, Leadership, corrupts_state};
 use crate::lab::text::fault_descriptions::failure_domain;
@@ -63,7 +65,7 @@ fn unsafe_story(trace: &Trace<'_>, violation: &Finding) -> Events {
     {
         return None;
     }
-    if let Some(events) = lost_data::story(trace, violation) {
+    if let Some(events) = lost_data::story(trace, violation).or_else(|| gossip::corruption(trace)) {
         return Some(events);
     }
     let end = trace.session.record(violation.event)?;

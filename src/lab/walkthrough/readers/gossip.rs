@@ -3,9 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{CANDIDATES_MAX, Events};
+use crate::faults::FaultSpec;
+use crate::lab::assessment::FaultEffect;
+use crate::lab::following::Topic;
 use crate::lab::walkthrough::trace::{Records, Trace};
 use crate::lab::walkthrough::{Fact, KeyEvent};
-use crate::sim::{EventKind, ProtocolEvent as P, Record, StoredVersion};
+use crate::protocols::gossip::corruption::CorruptCopies;
+use crate::sim::{CorruptionSite, EventKind, ProtocolEvent as P, Record, StoredVersion};
 
 fn stores(records: Records<'_>) -> impl Iterator<Item = (&Record, StoredVersion)> {
     records.notes().filter_map(|(record, note)| match *note {
@@ -71,6 +75,58 @@ pub(super) fn forgery(trace: &Trace<'_>) -> Events {
             trace.event(last, spread)?.about(trace.topic(first)),
         ])
     })
+}
+
+/// A node stores a value in which a bit has flipped, and passes it on like any other.
+pub(super) fn corruption(trace: &Trace<'_>) -> Events {
+    if trace.fault.effect != FaultEffect::CorruptData {
+        return None;
+    }
+    // Between equal versions the larger value wins, so a flip that makes it smaller may not spread.
+    let violations = trace.violations().filter_map(|found| trace.session.record(found.event));
+    let stored = violations.filter(|record| matches!(record.what, EventKind::Noted(P::Holds(_))));
+    stored.take(CANDIDATES_MAX).find_map(|first| corruption_from(trace, first))
+}
+
+/// Follows the corrupt value that a node stores in the record `first`, if another node passes it on.
+fn corruption_from(trace: &Trace<'_>, first: &Record) -> Events {
+    let topic @ Topic::Update { key, stamp } = trace.topic(first) else { return None };
+    let source = trace.trigger(first).filter(|message| trace.is_target(message.from))?.from;
+    let names = trace.session.names();
+    let mut copies = CorruptCopies { key, stamp, names, holders: BTreeSet::new() };
+    if let FaultSpec::FlipBit { place: CorruptionSite::Memory | CorruptionSite::Disk, .. } =
+        trace.fault.fault.spec.inner()
+    {
+        copies.holders.insert(source);
+    }
+    let mut relay = None;
+    let mut peak = first;
+    let mut most = 0;
+    let mut values = BTreeSet::new();
+    let mut is_one_value = true;
+    for (record, held) in stores(trace.since_fault()).filter(|(record, _)| record.id >= first.id) {
+        copies.observe(record);
+        if !copies.is_stored_in(record) {
+            continue;
+        }
+        values.insert(held.value);
+        if relay.is_none() {
+            relay = trace.trigger(record).filter(|message| !trace.is_target(message.from));
+        }
+        let running = copies.holders.iter().filter(|node| trace.is_running(**node, record.at));
+        let count = running.count();
+        if count > most {
+            most = count;
+            peak = record;
+            is_one_value = values.len() == 1;
+        }
+    }
+    let relay = relay.filter(|message| message.record.id < peak.id)?;
+    Some(vec![
+        trace.event(first, Fact::StoresCorrupt { key, from: source })?,
+        trace.sending(relay, Fact::PassesCorrupt { to: relay.to })?.about(topic),
+        trace.event(peak, Fact::CorruptionPeaks { nodes: most, is_one_value })?,
+    ])
 }
 
 /// A node rejects a forgery. That is shown when it has finished its `spread` in the other run.

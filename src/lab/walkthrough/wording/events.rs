@@ -322,6 +322,25 @@ fn statement(session: &Session, event: &KeyEvent) -> String {
             format!("{who} cannot tell that it is forged, and passes it on to {to}")
         }
         F::ForgeryReaches { nodes } => format!("{nodes} nodes now hold a forged value"),
+        F::StoresCorrupt { key, from } => {
+            format!("{who} gets a corrupt value of k{key} from {from}, and stores it")
+        }
+        F::PassesCorrupt { to } => {
+            format!("{who} cannot tell that it is corrupt, and passes it on to {to}")
+        }
+        F::CorruptionPeaks { nodes, is_one_value } => {
+            let all = usize::from(session.scenario().nodes);
+            let spreads = if *is_one_value {
+                "that one corrupt value spreads"
+            } else {
+                "more bits flip, and corrupt values spread"
+            };
+            if *nodes == all {
+                format!("{spreads} to all {all} nodes")
+            } else {
+                format!("{spreads} to {nodes} of the {all} nodes at the peak")
+            }
+        }
 
         F::GetsNoAck { member, helpers: 0 } => {
             format!("{who} gets no ack from {member}, so it suspects {member}")

@@ -2,7 +2,7 @@
 
 use super::{Headline, sentence};
 use crate::lab::following::{Report, Topic, Turn};
-use crate::lab::session::diagram::{Body, Tone};
+use crate::lab::session::diagram::{Body, FalseValue, Tone};
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::trace_queries::topics;
 use crate::oracles::Finding;
@@ -14,9 +14,11 @@ use crate::tui::widgets::theme::StyleRole;
 
 const NAMES_MAX: usize = 4;
 
-fn is_forgery(summary: &RunSummary<'_>) -> bool {
-    let body = summary.diagram.as_ref().map(|diagram| &diagram.body);
-    matches!(body, Some(Body::Curve(curve)) if curve.is_forgery)
+fn false_value(summary: &RunSummary<'_>) -> Option<FalseValue> {
+    match &summary.diagram.as_ref()?.body {
+        Body::Curve(curve) => curve.false_value,
+        _ => None,
+    }
 }
 
 fn name(summary: &RunSummary<'_>, topic: Topic, op: Option<Op>) -> String {
@@ -32,10 +34,11 @@ fn name(summary: &RunSummary<'_>, topic: Topic, op: Option<Op>) -> String {
         (Topic::Instance(word, number), _) => format!("{word} {number}"),
         (Topic::Election, _) => election.to_owned(),
         (Topic::Leadership, _) => upkeep.to_owned(),
-        (Topic::Update { key, .. }, _) if is_forgery(summary) => {
-            format!("the forged update of k{key}")
-        }
-        (Topic::Update { key, .. }, _) => format!("the update of k{key}"),
+        (Topic::Update { key, .. }, _) => match false_value(summary) {
+            Some(FalseValue::Forged) => format!("the forged update of k{key}"),
+            Some(FalseValue::Corrupt) => format!("the corrupt value of k{key}"),
+            None => format!("the update of k{key}"),
+        },
         (Topic::Member(node), _) => format!("{upkeep} of n{node}"),
         (Topic::Background, _) => "the nodes' periodic messages".to_owned(),
     }

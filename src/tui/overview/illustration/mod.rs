@@ -144,6 +144,9 @@ const fn is_about_state(fact: &Fact) -> bool {
             | F::Unlock { .. }
             | F::ReachesAll { .. }
             | F::ForgeryReaches { .. }
+            | F::StoresCorrupt { .. }
+            | F::PassesCorrupt { .. }
+            | F::CorruptionPeaks { .. }
             | F::SuspicionSpreads { .. }
             | F::Cleared { .. }
             | F::Evicts { .. }

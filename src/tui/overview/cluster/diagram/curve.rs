@@ -37,7 +37,8 @@ pub(crate) fn draw(curve: &Curve, area: Rect, canvas: &mut Canvas<'_>) {
             continue;
         }
         let is_over = curve.threshold.is_some_and(|threshold| value >= threshold);
-        let style = if is_over || curve.is_forgery { StyleRole::Error } else { StyleRole::Leader };
+        let is_bad = is_over || curve.false_value.is_some();
+        let style = if is_bad { StyleRole::Error } else { StyleRole::Leader };
         canvas.bar(plot, x, eighths(value).into(), style);
     }
     let end = format_duration(curve.end);
