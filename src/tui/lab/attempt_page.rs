@@ -12,6 +12,7 @@ use crate::lessons::page_content::{Block, Offer, Reply};
 use crate::lessons::{Input, Predicate};
 use crate::oracles::display_names;
 use crate::oracles::errors::atomic_commit::in_doubt;
+use crate::oracles::errors::integrity;
 use crate::oracles::failures::{available, windowed_slos};
 use crate::oracles::progress::consensus_progress;
 use crate::tui::widgets::assessment_text;
@@ -24,6 +25,7 @@ fn missing_violation(id: &str) -> String {
         (in_doubt::IN_DOUBT_PROPERTY.kind.property, "each doubt ends after a moment"),
         (windowed_slos::SERVED.property, "most requests are still served"),
         (available::KIND.property, "no request has failed"),
+        (integrity::KIND.property, "no corrupt value has spread"),
     ];
     if let Some((_, clause)) = plain.into_iter().find(|(own, _)| *own == id) {
         return clause.to_owned();
@@ -44,6 +46,7 @@ fn unmet(part: &Predicate) -> String {
             Predicate::Judged { healthy: false, .. } => {
                 "the monitor has raised an alarm".to_owned()
             }
+            Predicate::Fault { is, .. } => format!("the task rules out {is}"),
             other => other.to_string(),
         },
         Predicate::Leads(_) => "no other node has become the leader".to_owned(),

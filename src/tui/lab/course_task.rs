@@ -1,5 +1,6 @@
-//! What sets the tasks of the course apart from other exercises: they offer the faults that the
-//! course has taught so far, and can be skipped. `attempt` plays them.
+//! What sets the tasks of the course apart from a user's exercises: they offer the faults that the
+//! course has taught so far. Those on the path through the course can be skipped, and the others
+//! are optional. `attempt` plays them all.
 
 use std::sync::LazyLock;
 
@@ -51,13 +52,15 @@ pub(super) fn first_frames(session: &Session, start: Instant) -> Vec<Picture> {
 }
 
 impl LessonController {
+    /// Returns the index of the lesson that offers this exercise. A user's own is named by its path,
+    /// so it has none.
     fn place_in_course(&self) -> Option<usize> {
-        TASKS.iter().position(|task| *task == self.name)
+        lessons::lesson_with_exercise(&self.name)
     }
 
     /// Returns whether this is the first task, which comes before any of the lab's terms is taught.
     pub(crate) fn is_first_task(&self) -> bool {
-        self.place_in_course() == Some(0)
+        self.name == TASKS[0]
     }
 
     /// Returns the task of the course that the current step sets or explains, with its index.

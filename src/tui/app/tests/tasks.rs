@@ -1,5 +1,7 @@
 //! Plays the tasks of the course with keys and ticks, as a learner would.
 
+use std::collections::BTreeSet;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -8,6 +10,7 @@ use crate::lessons::format::LessonStep;
 use crate::lessons::{self, Input, LessonProgress, TASKS, Tutor};
 use crate::oracles::{Severity, Signal};
 use crate::share::share;
+use crate::sim::{ClientReport, EventKind, Op};
 use crate::tui::input::{Code, action};
 use crate::tui::lab::Lab;
 use crate::tui::lab::attempt::Phase;
@@ -34,8 +37,20 @@ pub(in crate::tui::app) const SOLUTIONS: [(&str, &str); 14] = [
     ("", "1"),
     ("→→→", "8c"),
 ];
-/// The tasks whose fault is tolerated, or that have no clients.
-const WITHOUT_FAILURE: [&str; 2] = ["break-false-suspicion", "imitate-a-crash"];
+/// The tasks that are not on the path through the course, with their keys.
+const OPTIONAL: [(&str, (&str, &str)); 4] = [
+    ("one-deaf-leader", ("", "3r")),
+    ("silence-the-strong", ("1.", "1")),
+    (GOSSIP, ("", "6t")),
+    ("one-blink", ("→→→→→→", "1")),
+];
+const GOSSIP: &str = "spread-a-mistake";
+/// The tasks whose fault is tolerated or unnoticed, or that have no clients.
+const WITHOUT_FAILURE: [&str; 3] = ["break-false-suspicion", "imitate-a-crash", GOSSIP];
+
+fn all_tasks() -> impl Iterator<Item = (&'static str, (&'static str, &'static str))> {
+    TASKS.into_iter().zip(SOLUTIONS).chain(OPTIONAL)
+}
 
 struct Learner(State);
 
@@ -145,8 +160,7 @@ fn solve(task: &str, (before, keys): (&str, &str), size: (u16, u16)) {
 #[test]
 #[ignore = "slow"]
 fn each_task_tells_its_run_before_the_result_replays_it_and_ends_on_the_explanation() {
-    let cases = TASKS.into_iter().zip(SOLUTIONS).enumerate();
-    for (index, (task, keys)) in share(cases) {
+    for (index, (task, keys)) in share(all_tasks().enumerate()) {
         solve(task, keys, SIZES[index % SIZES.len()]);
     }
 }
@@ -163,11 +177,11 @@ fn meets_goal(task: &str, command: RunCommand) -> bool {
 #[ignore = "slow"]
 fn any_fault_that_reaches_the_goal_counts_and_any_other_is_answered_in_ten_seconds() {
     let mut cases = Vec::new();
-    for task in &TASKS[2..] {
+    for (task, _) in all_tasks().skip(2) {
         for digit in Learner::at(task, SIZES[0]).lesson().offered_classes() {
             let variants: Vec<_> = action::variants(digit).collect();
             let variant = variants[cases.len() % variants.len()];
-            cases.push((*task, digit, (variants.len() > 1).then_some(variant.letter)));
+            cases.push((task, digit, (variants.len() > 1).then_some(variant.letter)));
         }
     }
     for (task, digit, letter) in share(cases) {
@@ -205,7 +219,7 @@ fn any_fault_that_reaches_the_goal_counts_and_any_other_is_answered_in_ten_secon
 #[test]
 #[ignore = "slow"]
 fn from_the_third_task_on_only_the_last_hint_names_the_keys() {
-    for (task, (_, keys)) in TASKS.into_iter().zip(SOLUTIONS).skip(2) {
+    for (task, (_, keys)) in all_tasks().skip(2) {
         let mut learner = Learner::at(task, SIZES[0]);
         let LessonStep::Do(step) = learner.lesson().tutor().current_step().clone() else {
             panic!("{task}")
@@ -282,4 +296,112 @@ fn the_task_on_two_phase_commit_opens_without_a_node_in_doubt() {
     let learner = Learner::at("leave-them-waiting", SIZES[0]);
     learner.sees(&["HEALTHY"]);
     assert_eq!(learner.screen().matches("in doubt").count(), 1, "only the goal says so");
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_built_in_exercise_with_a_goal_is_a_task() {
+    let mut with_goal = BTreeSet::new();
+    for (name, _) in &lessons::LESSONS[lessons::COURSE..] {
+        let lesson = lessons::find(name).expect("it is built in").expect("it is valid");
+        if lesson.beats.iter().any(|step| matches!(step, LessonStep::Do(_))) {
+            with_goal.insert(*name);
+        }
+    }
+    assert_eq!(with_goal, all_tasks().map(|(task, _)| task).collect());
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_optional_task_offers_the_classes_of_its_lesson_and_is_not_part_of_the_course() {
+    let mut learner = Learner::at("one-deaf-leader", SIZES[0]);
+    assert_eq!(learner.lesson().offered_classes(), ['1', '2', '3', '4', '8']);
+    assert!(!learner.screen().contains("skip task"), "{}", learner.screen());
+    learner.press("1x");
+    learner.sees(&["contained by failover", "the service has not stopped"]);
+
+    let mut learner = Learner::at("silence-the-strong", SIZES[0]);
+    learner.press("1x");
+    learner.sees(&["NOT YET", "contained by failover", "Faults left: 1 of 2"]);
+    learner.press("1x⏎⏎");
+    assert_eq!(learner.lesson().next_lesson(), Some("name-two-stories"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_optional_task_is_not_solved_by_a_fault_that_its_goal_rules_out() {
+    let cases = [
+        ("one-deaf-leader", "8b", "the service has not stopped"),
+        ("silence-the-strong", "1x→6w", "the task rules out selective silence"),
+        (GOSSIP, "6v", "another fault than the task asks for"),
+        ("one-blink", "7z", "web.1 has crashed"),
+        ("one-blink", "7v", "web.1 has crashed"),
+    ];
+    for (task, keys, reason) in share(cases) {
+        let mut learner = Learner::at(task, SIZES[0]);
+        learner.press(keys);
+        learner.press("x");
+        learner.sees(&["✗ MISS", "led to a failure", reason, "The goal needs"]);
+    }
+}
+
+/// Counts the nodes that report a value of `key` which no request in the trace has written to it.
+fn corrupt_nodes(session: &Session, key: u64) -> usize {
+    let mut written = BTreeSet::new();
+    for record in session.newest_records() {
+        if let EventKind::Client(ClientReport::Called { op: Op::Write { key, value }, .. }) =
+            record.what
+        {
+            written.insert((key, value));
+        }
+    }
+    let is_corrupt = |item: &(u64, u64)| item.0 == key && !written.contains(item);
+    let mut count = 0;
+    for node in session.scene().nodes {
+        let report = session.inspect(node.address, 100).expect("it is a node").report;
+        count += usize::from(report.store.iter().any(is_corrupt));
+    }
+    count
+}
+
+/// Returns the number that follows `text` on the screen.
+fn number_after(screen: &str, text: &str) -> Option<u64> {
+    let (_, rest) = screen.split_once(text)?;
+    rest.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
+}
+
+/// Checks the picture against the nodes' state. Returns the key and the count that it shows.
+fn check_corruption_picture(learner: &Learner) -> Option<(u64, usize)> {
+    let screen = learner.screen();
+    let key = number_after(&screen, "Nodes with a corrupt value of k")?;
+    let count = corrupt_nodes(learner.lab().session(), key);
+    learner.sees(&[&format!("✗ {count} corrupt"), &format!("{count} of 50 running nodes")]);
+    let grid = screen.lines().filter(|line| line.trim_start().starts_with('│'));
+    assert_eq!(grid.map(|line| line.matches('✗').count()).sum::<usize>(), count, "{screen}");
+    if let Some(told) = number_after(&screen, "gets a corrupt value of k") {
+        assert_eq!(told, key, "{screen}");
+    }
+    Some((key, count))
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_gossip_picture_counts_the_nodes_that_hold_the_corrupt_value_as_it_spreads() {
+    // In the last case, the first corrupt value does not spread.
+    let cases =
+        [("6t", SIZES[0]), ("→6o", SIZES[1]), ("→→6m", SIZES[0]), ("→→→→→→→→→→6t", SIZES[2])];
+    for (keys, size) in share(cases) {
+        let mut learner = Learner::at(GOSSIP, size);
+        learner.press(keys);
+        let mut shown = BTreeSet::new();
+        learner.watch(|learner| shown.extend(check_corruption_picture(learner)));
+        let (key, count) = check_corruption_picture(&learner).expect("the result has the picture");
+        assert!(shown.len() >= 4, "{keys}: {shown:?}");
+        assert!(shown.iter().all(|(own, _)| *own == key), "{keys}: {shown:?}");
+        assert_eq!(count, 50, "{keys}");
+        learner.sees(&["✓ DONE", "to all 50 nodes"]);
+        if keys == "6t" {
+            learner.sees(&["That one corrupt value spreads"]);
+        }
+    }
 }
