@@ -1,8 +1,10 @@
 //! Words a finding: briefly, as a question, and as a statement. `table` has the words for each property.
 
+mod bad_read;
 mod special;
 mod table;
 
+pub(crate) use bad_read::{BadRead, Flaw};
 use table::{TABLE, Wording};
 
 use super::durations::instant;
@@ -176,7 +178,7 @@ pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
 }
 
 /// Returns the index of the log entry whose commit or acknowledgement is the trace record `event`.
-fn log_index_of(session: &Session, event: EventId) -> Option<u64> {
+pub(crate) fn log_index_of(session: &Session, event: EventId) -> Option<u64> {
     let log_tracker = session.panel().truth().logs();
     (1..=log_tracker.len()).find(|slot| {
         log_tracker.get(*slot).is_some_and(|it| it.event == event || it.acknowledged == Some(event))

@@ -1,14 +1,12 @@
 //! The wordings that depend on more of a finding's evidence than the table's placeholders.
 
-use super::{Context, Said};
+use super::{BadRead, Context, Flaw, Said};
 use crate::lab::text::statements;
 use crate::oracles::Subject;
 use crate::oracles::finding_facts::{self, Evidence};
 use crate::sim::event_and_timer_text::short_serial;
 use crate::sim::event_and_timer_text::{format_thousands, note_text};
-use crate::sim::{
-    Address, ClientReport, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent, Record,
-};
+use crate::sim::{Address, ClientReport, EventKind, Instant, Op, Outcome, ProtocolEvent, Record};
 
 pub(super) fn invented_value(evidence: &Evidence<'_>) -> Option<String> {
     let Subject::Key(key) = evidence.finding.subject else { return None };
@@ -22,56 +20,47 @@ pub(super) fn bad_read(context: &Context<'_>, usual: Said) -> Said {
 /// Describes a read by the request that it contradicts.
 fn contradicted_read(context: &Context<'_>) -> Option<Said> {
     let Context { session, evidence, values } = context;
-    let outcome = |it: &Record| match it.what {
-        EventKind::Client(ClientReport::Returned { outcome, .. }) => Some(outcome),
-        _ => None,
+    let BadRead { read, flaw } = BadRead::of(session, evidence, values)?;
+    let client = read.who?;
+    let name = |record: &Record| {
+        finding_facts::value(record)
+            .map_or_else(|| "no value".to_owned(), |value| values.name(value))
     };
-    let records = || evidence.records.iter().copied();
-    let reads = || records().filter(|it| matches!(outcome(it), Some(Outcome::Read(_))));
-    let read = evidence.bad_read().or(reads().max_by_key(|it| it.id))?;
-    let (client, value) = (read.who?, finding_facts::value(read));
-    if value.is_some_and(|it| !values.is_known_write(it)) && evidence.is_invented_value() {
-        let question = format!("Why did {client} read a value that nobody wrote?");
-        return Some(Said::new(question, format!("{client} reads a value that no client wrote")));
-    }
-    let mut earlier = (0..read.id.0).rev().map_while(|id| session.record(EventId(id)));
-    let began = earlier.find(|it| {
-        matches!(it.what, EventKind::Client(ClientReport::Called { .. }))
-            && finding_facts::request(it) == finding_facts::request(read)
-    })?;
-    let contradicts = |it: &&Record| {
-        matches!(outcome(it), Some(Outcome::Read(_) | Outcome::Written))
-            && it.id < began.id
-            && finding_facts::value(it) != value
-    };
-    let other = records().filter(contradicts).max_by_key(|it| it.id)?;
-    let name =
-        |value: Option<u64>| value.map_or_else(|| "no value".to_owned(), |it| values.name(it));
-    let (by, newer) = (other.who?, name(finding_facts::value(other)));
-    let by = if by == client { "it".to_owned() } else { by.to_string() };
-    let although = match other.what {
-        EventKind::Client(ClientReport::Returned { op: Op::Write { value: 0, .. }, .. }) => {
-            format!("{by} had been told that the key was deleted")
+    let own = name(read);
+    Some(match flaw {
+        Flaw::Invented => Said::new(
+            format!("Why did {client} read a value that nobody wrote?"),
+            format!("{client} reads a value that no client wrote"),
+        ),
+        Flaw::DisagreesWith(dissent) => {
+            let first = dissent.who?;
+            let newer = name(dissent);
+            let second =
+                if first == client { "then".to_owned() } else { format!("{client} reads") };
+            let statement = format!(
+                "the writes of {newer} and {own} overlapped, and the reads disagree on which came last: {first} reads {newer}, and {second} {own}"
+            );
+            Said::new("Why is one of two reads stale?", statement)
         }
-        _ if outcome(other) == Some(Outcome::Written) => {
-            format!("{by} had been told that {newer} was written")
+        Flaw::Misses(other) => {
+            let by = if other.who? == client { "it".to_owned() } else { other.who?.to_string() };
+            let newer = name(other);
+            let although = match other.what {
+                EventKind::Client(ClientReport::Returned {
+                    op: Op::Write { value: 0, .. },
+                    ..
+                }) => {
+                    format!("{by} had been told that the key was deleted")
+                }
+                EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. }) => {
+                    format!("{by} had been told that {newer} was written")
+                }
+                _ => format!("{by} had already read {newer}"),
+            };
+            let question = format!("Why did {client} read an old value?");
+            Said::new(question, format!("{client} reads {own}, although {although}"))
         }
-        _ => format!("{by} had already read {newer}"),
-    };
-    // If the read's value is from the write that began later, it is old only by another read's account.
-    let rival = finding_facts::value(other);
-    if value.zip(rival).is_some_and(|it| values.looks_newer(it.0, it.1))
-        && let Some(dissent) = reads().find(|it| finding_facts::value(it) == rival)
-    {
-        let (first, own) = (dissent.who?, name(value));
-        let second = if first == client { "then".to_owned() } else { format!("{client} reads") };
-        let statement = format!(
-            "the writes of {newer} and {own} overlapped, and the reads disagree on which came last: {first} reads {newer}, and {second} {own}"
-        );
-        return Some(Said::new("Why is one of two reads stale?".to_owned(), statement));
-    }
-    let question = format!("Why did {client} read an old value?");
-    Some(Said::new(question, format!("{client} reads {}, although {although}", name(value))))
+    })
 }
 
 pub(super) fn lost_writes(evidence: &Evidence<'_>) -> Option<String> {
