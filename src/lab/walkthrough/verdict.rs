@@ -2,6 +2,7 @@
 
 use super::Assumption;
 use super::trace::violations;
+use crate::faults::FaultSpec;
 use crate::lab::Session;
 use crate::lab::assessment::{
     AssessedFault, Assessment, FailureKind, FaultEffect, Leadership, State, properties,
@@ -19,7 +20,7 @@ use crate::oracles::progress::{
 };
 use crate::oracles::{self, Finding, Kind, Subject};
 use crate::protocols::ProtocolSpec;
-use crate::sim::{Address, EventId, FaultId, Instant, Span};
+use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, Span};
 
 /// A cluster that has served no write for this long, while requests fail, has stopped.
 pub(super) const STOPPED_AFTER: Span = Span::millis(1_500);
@@ -85,12 +86,22 @@ pub(crate) enum Outcome<'a> {
     AlreadyUnsafe(&'a Finding),
 }
 
-/// Returns the first violation of the protocol's guarantee since a fault, or else of any.
+/// Returns the write that a wiped disk has lost, or the first violation of the protocol's guarantee
+/// since a fault, or else of any.
 pub(super) fn violation<'a>(
     session: &'a Session,
     tour: &Tour,
     fault: &AssessedFault,
 ) -> Option<&'a Finding> {
+    // A log that has lost a confirmed write goes on to reuse its slot, which only follows from that.
+    let is_wiped =
+        matches!(fault.fault.spec, FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, .. });
+    if is_wiped && session.facts().replicates_log {
+        let mut all = violations(session, fault.injected);
+        if let Some(lost) = all.find(|finding| properties::is(finding, &[&durable::KIND])) {
+            return Some(lost);
+        }
+    }
     violations(session, fault.injected).min_by_key(|it| it.property != tour.guarantee)
 }
 
