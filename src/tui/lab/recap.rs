@@ -31,6 +31,8 @@ pub(crate) struct Recap {
     pub has_outage: bool,
     /// The formal name of the verdict's guarantee, in a sentence.
     pub guarantee: Option<String>,
+    /// The verdict in plain words, for a learner who has yet to meet that name.
+    pub verdict: Option<String>,
 }
 
 #[derive(Debug)]
@@ -63,6 +65,7 @@ impl Recap {
             return Some(recap);
         }
         recap.guarantee = verdict.and_then(|verdict| wording::formal(run.session, verdict));
+        recap.verdict = verdict.map(wording::verdict);
         recap.add_steps(run.session, story);
         recap.add_direct_error(run, story);
         if subject.is_cleared {

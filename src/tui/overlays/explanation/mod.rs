@@ -175,7 +175,9 @@ pub(crate) fn draw(
         return draw_details(context, lab, body, &mut canvas);
     };
     let top = draw_sentences(lab, selected, body, &mut canvas) + 1;
-    let guarantee = questions.open_recap().and_then(|recap| recap.guarantee.as_ref());
+    let guarantee = questions.open_recap().and_then(|recap| {
+        if lab.attempt().is_some() { recap.verdict.as_ref() } else { recap.guarantee.as_ref() }
+    });
     let guarantee = guarantee.map(|text| (StyleRole::Muted, as_sentence(text, &Names::default())));
     let closing = guarantee.into_iter().chain(conclusion(context, lab));
     let wrap =
