@@ -44,8 +44,13 @@ impl ValueNames {
             record.what
             && self.writes.len() < WRITES_MAX
         {
-            self.writes.push(((call.client, call.serial), value));
+            self.add_write((call.client, call.serial), value);
         }
+    }
+
+    /// Remembers the value of a write.
+    pub fn add_write(&mut self, write: Request, value: u64) {
+        self.writes.push((write, value));
     }
 
     pub fn has_letters(&self) -> bool {

@@ -8,8 +8,10 @@
 //!
 //! For the explanation, `link` places each event in the chain from fault to failure, and `containment`
 //! says what stopped it. For a comparison, `moment` and `measure` read the same point in both runs.
+//! For the picture, `citation` has what the sentence about a violation names.
 
 mod assumption;
+mod citation;
 mod containment;
 pub(crate) mod fact;
 mod link;
@@ -23,6 +25,7 @@ mod verdict;
 pub(crate) mod wording;
 
 pub(crate) use assumption::{Assumed, Assumption};
+pub(crate) use citation::{Citation, Served};
 pub(crate) use containment::{Containment, Mechanism};
 pub(crate) use fact::{Fact, KeyEvent};
 pub(crate) use link::Link;

@@ -109,8 +109,8 @@ impl Lab {
 
     /// Summarises the run as the overview shows it.
     pub(crate) fn summary<'a>(&'a self, run: &'a RunView<'a>) -> RunSummary<'a> {
+        let event = if self.running { None } else { self.event };
         let mut summary = if self.follows_topic() {
-            let event = if self.running { None } else { self.event };
             RunSummary {
                 narration: self.pacing.narrator.narration.as_ref(),
                 ..RunSummary::focused(run, &self.pacing.follower.focus, event, self.running)
@@ -119,6 +119,9 @@ impl Lab {
             RunSummary::read(run)
         };
         summary.subject = self.subject_of(&summary.assessment, summary.topic);
+        if self.follows_topic() {
+            summary.cite(self.citations(&summary.subject, event));
+        }
         summary
     }
 

@@ -5,6 +5,9 @@ use crate::causes::attribution::Blame;
 use crate::lab::assessment::Assessment;
 use crate::lab::following::Topic;
 use crate::lab::subject::Subject;
+use crate::lab::walkthrough::Citation;
+use crate::oracles::Finding;
+use crate::sim::EventId;
 
 impl Lab {
     /// Chooses the subject of the present moment, in which the picture has the topic `shown`.
@@ -37,6 +40,27 @@ impl Lab {
             subject.finding.clone_from(&focus.named);
         }
         subject
+    }
+
+    /// Lists what the headline cites, unless the user has stepped to another record, `event`.
+    pub(super) fn citations(&self, subject: &Subject, event: Option<EventId>) -> Vec<Citation> {
+        let Some(told) = &self.pacing.narrator.narration else { return Vec::new() };
+        let mut findings = told.violations();
+        // A task may reach its goal long after the steps, and its verdict is then about that.
+        if self.has_reached_goal()
+            && let Some(finding) = &subject.finding
+            && findings.last().is_none_or(|last| last.event < finding.event)
+            && self.scene.now <= finding.at + self.session.hop()
+        {
+            findings.push(finding);
+        }
+        let Some((latest, earlier)) = findings.split_last() else { return Vec::new() };
+        if event.is_some_and(|event| event != latest.event) {
+            return Vec::new();
+        }
+        let cited = |finding: &&Finding| Citation::of(&self.session, finding);
+        let Some(latest) = cited(latest) else { return Vec::new() };
+        earlier.iter().filter_map(cited).chain([latest]).collect()
     }
 
     /// Returns whether the subject is not known yet, because the run or its walkthrough is on its way.

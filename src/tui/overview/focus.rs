@@ -8,7 +8,7 @@ use crate::lab::following::{Report, Shot, Timeout, Topic};
 use crate::lab::session::diagram::Diagram;
 use crate::lab::subject::topic_of;
 use crate::lab::trace_queries::topics;
-use crate::lab::walkthrough::Walkthrough;
+use crate::lab::walkthrough::{Citation, Fact, Walkthrough};
 use crate::oracles::{Finding, Subject};
 use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, RunningTimer, Span};
 use crate::tui::views::view_inputs::RunView;
@@ -62,6 +62,23 @@ impl Narration {
     pub const fn has_stage(&self) -> bool {
         matches!(self.stage, Stage::Events(_) | Stage::Verdict)
     }
+
+    /// Lists the violations with which the steps so far end.
+    pub fn violations(&self) -> Vec<&Finding> {
+        let told = match self.stage {
+            Stage::Events(count) => &self.walkthrough.events[..count],
+            Stage::Verdict => &self.walkthrough.events[..],
+            Stage::Waiting | Stage::Past => &[],
+        };
+        let mut violations = Vec::new();
+        for step in told {
+            match &step.fact {
+                Fact::Violates(finding) => violations.push(&**finding),
+                _ => violations.clear(),
+            }
+        }
+        violations
+    }
 }
 
 impl Focus {
@@ -100,6 +117,17 @@ impl<'a> RunSummary<'a> {
             |topic: &Topic| event.is_none_or(|id| topics::of(run.session, id) == *topic);
         summary.topic = summary.shot().map(Shot::topic).or(shown.filter(is_of_event));
         summary
+    }
+
+    /// Adds what the headline cites. Without a shot, the cards then show the key that it is about.
+    pub(crate) fn cite(&mut self, citations: Vec<Citation>) {
+        let run = self.moment;
+        if self.shot().is_none()
+            && let Some(topic) = citations.last().and_then(|last| last.topic(run.session))
+        {
+            self.diagram = run.session.diagram_of(run.scene, self.hit_node(), &topic.into());
+        }
+        self.citations = citations;
     }
 
     fn followed_diagram(&self, shot: &Shot, focus: &Focus) -> Option<Diagram> {

@@ -6,7 +6,7 @@ use crate::lab::assessment::{Leadership, properties};
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{decisions, findings};
 use crate::lab::walkthrough::fact::{Comeback, Defeat, Harm, Missed};
-use crate::lab::walkthrough::{Fact, KeyEvent};
+use crate::lab::walkthrough::{Citation, Fact, KeyEvent};
 use crate::oracles::Finding;
 use crate::oracles::failures::durable;
 use crate::oracles::finding::{format_count, format_rounded};
@@ -23,7 +23,13 @@ const SENTENCE_MAX: usize = 100;
 /// Words a violation. The point of a stale read or a lost write is what a client had been told.
 fn violation(session: &Session, finding: &Finding) -> String {
     if properties::is_bad_read(finding) || properties::is(finding, &[&durable::KIND]) {
-        let statement = findings::said(session, finding, &ValueNames::of_run(session)).statement;
+        let mut values = ValueNames::of_run(session);
+        if let Some(Citation::LostWrite { write, .. }) = Citation::of(session, finding)
+            && let Some(value) = write.value
+        {
+            values.add_write(write.request, value);
+        }
+        let statement = findings::said(session, finding, &values).statement;
         if statement.len() <= SENTENCE_MAX {
             return statement;
         }

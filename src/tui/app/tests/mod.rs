@@ -16,6 +16,7 @@ mod stage;
 mod stopping;
 mod stories;
 mod subjects;
+mod task_pictures;
 pub(super) mod tasks;
 mod tour_tests;
 mod waiting;

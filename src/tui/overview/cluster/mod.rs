@@ -2,7 +2,9 @@
 //!
 //! `staging` puts it together: `seating` chooses the sizes, `node_box` and `outsiders` fill in the
 //! cards, `packets` the messages, and `fences` the walls. A larger cluster is a `dense_grid`.
+//! While the headline tells a violation, `cited` puts the requests and values that it names on the cards.
 
+mod cited;
 pub mod dense_grid;
 pub(crate) mod diagram;
 mod fences;

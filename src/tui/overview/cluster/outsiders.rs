@@ -1,7 +1,10 @@
 //! The cards of the clients, and of the monitor if it disagrees with them or a task is about it.
 
+use std::collections::BTreeSet;
+
 use ratatui::layout::Size;
 
+use super::cited;
 use crate::faults::{self, FaultSpec};
 use crate::lab::FaultStatus;
 use crate::lab::assessment::{FaultEffect, properties};
@@ -78,7 +81,7 @@ pub(super) fn declined(summary: &RunSummary<'_>) -> Option<String> {
 
 pub(super) struct Clients {
     pub card: Card,
-    /// The clients that have a line of their own, from the top.
+    /// The clients that have a line of their own, from the top. One whose requests are cited may have two.
     pub listed: Vec<Address>,
 }
 
@@ -91,28 +94,39 @@ impl Clients {
         card.fault.extend(load.map(|spec| faults::class(spec).title().to_owned()));
         card.border.1 = if load.is_some() { StyleRole::Active } else { card.border.1 };
 
-        let mut listed: Vec<Address> =
-            (1..=summary.moment.scene.clients).map(Address::Client).collect();
-        let (all, mut rows) =
-            (listed.len(), usize::from(size.height - if is_bare { 0 } else { 2 }));
-        // Without a border, the count of the others needs a line.
-        rows -= usize::from(is_bare && all > rows);
-        listed.order_by_cached_key(|client| match trouble(summary, *client) {
-            (StyleRole::Failure, _) => 0,
-            (StyleRole::Text, _) => 1,
-            (_, None) => 2,
-            _ => 3,
-        });
-        listed.truncate(rows);
-        listed.order_by_key(|client| *client);
+        let all = usize::from(summary.moment.scene.clients);
+        let rows = usize::from(size.height - if is_bare { 0 } else { 2 });
         let room = if is_bare { size.width.into() } else { Card::room(size.width) + 1 };
-        card.lines = listed.iter().map(|it| line(summary, *it, room)).collect();
-        if all > rows {
-            let more = format!("+{}", format_count(all - rows, "client"));
+        let mut lines = cited::client_lines(summary, room);
+        if lines.is_empty() || lines.len() > rows {
+            // Without a border, the count of the others needs a line.
+            let shown = worst_off(summary, rows - usize::from(is_bare && all > rows));
+            lines = shown.into_iter().map(|client| (client, line(summary, client, room))).collect();
+        }
+        let listed: Vec<Address> = lines.iter().map(|(client, _)| *client).collect();
+        card.lines = lines.into_iter().map(|(_, line)| line).collect();
+        let others = all.saturating_sub(BTreeSet::from_iter(&listed).len());
+        if others > 0 {
+            let more = format!("+{}", format_count(others, "client"));
             card.lines.push(vec![(StyleRole::Muted, more)]);
         }
         Clients { card, listed }
     }
+}
+
+/// Lists the `count` clients that fare worst, in their own order.
+fn worst_off(summary: &RunSummary<'_>, count: usize) -> Vec<Address> {
+    let mut clients: Vec<Address> =
+        (1..=summary.moment.scene.clients).map(Address::Client).collect();
+    clients.order_by_cached_key(|client| match trouble(summary, *client) {
+        (StyleRole::Failure, _) => 0,
+        (StyleRole::Text, _) => 1,
+        (_, None) => 2,
+        _ => 3,
+    });
+    clients.truncate(count);
+    clients.order_by_key(|client| *client);
+    clients
 }
 
 /// A monitor's verdict on a node, which is gray, or whose clients see something else.

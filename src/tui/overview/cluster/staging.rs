@@ -49,7 +49,7 @@ pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     (stage.fences, stage.cuts) = fences::read(run, &card_of);
     let probed = dissent.map(|dissent| dissent.node);
     let end_of = |who: Address| {
-        listed.iter().position(|it| *it == who).map(|line| first_port + line).or(card_of(who))
+        listed.iter().rposition(|it| *it == who).map(|line| first_port + line).or(card_of(who))
     };
     let traffic = packets::Traffic::read(frame, &end_of, probed, plan.room(nodes));
     stage.packets = traffic.packets;

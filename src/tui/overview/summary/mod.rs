@@ -19,6 +19,7 @@ use crate::lab::session::track_service_calls::Phase;
 use crate::lab::subject::Subject;
 use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::service_traffic::Flow;
+use crate::lab::walkthrough::Citation;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::Finding;
 
@@ -70,6 +71,8 @@ pub struct RunSummary<'a> {
     pub(crate) focus: Option<&'a Focus>,
     pub(crate) narration: Option<&'a Narration>,
     pub(crate) subject: Subject,
+    /// What the steps so far cite, if the headline cites anything. Its own comes last.
+    pub(crate) citations: Vec<Citation>,
     /// The time from which the lanes and the totals count, which in a comparison is that of its fault.
     pub(crate) since: Instant,
     /// Whether the monitor is drawn even if it agrees with the clients.
@@ -149,6 +152,7 @@ impl<'a> RunSummary<'a> {
             focus: None,
             narration: None,
             subject: Subject::default(),
+            citations: Vec::new(),
             since: Instant::ZERO,
             shows_monitor: false,
             is_judged: false,

@@ -9,6 +9,7 @@ use log::reference_length;
 use ratatui::layout::Size;
 use unicode_width::UnicodeWidthStr;
 
+use super::cited;
 use super::diagram::table;
 use crate::faults;
 use crate::faults::FaultSpec;
@@ -343,6 +344,11 @@ impl<'a> Nodes<'a> {
             _ => lines.len(),
         };
         lines.splice(place..place, notes);
+        let cited = cited::node_lines(self.summary, node, room + 2);
+        if !cited.is_empty() {
+            lines.truncate(rows.saturating_sub(cited.len()));
+            lines.extend(cited);
+        }
         Card { lines, fault, ..heading }
     }
 
@@ -364,7 +370,8 @@ impl<'a> Nodes<'a> {
             let fault = self.fault_names(node, ROW_PART).0;
             return Card { lines, fault, place: String::new(), ..self.heading(node, Size::ZERO) };
         }
-        let mut lines = self.notes(node, ROW_PART);
+        let mut lines = cited::node_lines(self.summary, node, ROW_PART);
+        lines.extend(self.notes(node, ROW_PART));
         lines.extend(self.brief_state(node));
         lines.extend(self.state(node, ROW_PART, 1).into_iter().filter(|_| self.has_facts()));
         let fault = self.fault_names(node, ROW_PART).0;

@@ -1,5 +1,6 @@
 //! The messages that the stage shows: those in motion, or the recent ones in a still picture.
 
+mod cited;
 mod exchange;
 mod followed;
 mod look;
@@ -18,6 +19,7 @@ use super::Frame;
 use super::playback::RealClock;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between, travelling};
 use crate::lab::trace_queries::topics;
+use crate::lab::walkthrough::Citation;
 use crate::sim::{Address, EventId, Instant, Span};
 use crate::tui::widgets::stage::Packet;
 
@@ -112,6 +114,13 @@ impl Traffic {
         if let Some(waiting) = Traffic::of_waiting(frame, card_of, room) {
             return waiting;
         }
+        if frame.is_still()
+            && let Some(cited) = Traffic::of_cited(frame, card_of)
+        {
+            return cited;
+        }
+        // If the clients' card has only cited requests, an arrow would seem to belong to one of them.
+        let cites_requests = frame.summary.citations.last().is_some_and(Citation::has_requests);
         let (run, options, now) =
             (frame.summary.moment, frame.options, frame.summary.moment.scene.now);
         let read = |since: Instant| {
@@ -120,6 +129,7 @@ impl Traffic {
                 let has_cards = card_of(it.from).and(card_of(it.to)).is_some();
                 has_cards && !is_probe(it) && it.from != it.to
             });
+            paths.retain(|path| !cites_requests || is_between_nodes(path));
             paths
         };
         let mut traffic = Traffic::default();
@@ -154,6 +164,7 @@ impl Traffic {
                 Motion::new(run.session, clock.unwrap_or(RealClock::steady(options.glow)), now);
             if frame.summary.focus.is_some() {
                 traffic.add_followed(frame, &motion, &read, card_of);
+                traffic.add_cited(frame, card_of);
                 traffic.add_health_checks(frame, shown.last(), card_of);
                 return traffic;
             }
