@@ -4,6 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::lab::Session;
+use crate::lab::text::message_label::value_read;
 use crate::lab::walkthrough::Fact;
 use crate::oracles::errors::stale_write;
 use crate::oracles::failures::{durable, linearizable};
@@ -138,9 +139,9 @@ fn success(session: &Session, end: &Record) -> Option<Success> {
     let EventKind::Client(ClientReport::Returned { call, op, outcome, .. }) = end.what else {
         return None;
     };
-    let value = match (op, outcome) {
-        (Op::Write { value, .. }, Outcome::Written) | (_, Outcome::Read(Some(value))) => value,
-        _ => return None,
+    let value = match op {
+        Op::Write { value, .. } if outcome == Outcome::Written => value,
+        _ => value_read(outcome)?,
     };
     let mut earlier = records(session).rev().skip_while(|record| record.id > end.id);
     let server = earlier.find_map(|record| match record.what {

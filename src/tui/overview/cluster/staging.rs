@@ -48,9 +48,8 @@ pub(super) fn draw(area: Rect, frame: &mut Frame<'_>) -> KeyRow {
     };
     (stage.fences, stage.cuts) = fences::read(run, &card_of);
     let probed = dissent.map(|dissent| dissent.node);
-    let end_of = |who: Address| {
-        listed.iter().rposition(|it| *it == who).map(|line| first_port + line).or(card_of(who))
-    };
+    let line_of = |who: Address| listed.iter().rposition(|client| *client == who);
+    let end_of = |who: Address| line_of(who).map(|line| first_port + line).or(card_of(who));
     let traffic = packets::Traffic::read(frame, &end_of, probed, plan.room(nodes));
     stage.packets = traffic.packets;
     if traffic.sentence.is_some() && plan.room(nodes) == packets::Room::OneExchange {

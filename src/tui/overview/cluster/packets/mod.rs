@@ -119,19 +119,9 @@ impl Traffic {
         {
             return cited;
         }
-        // If the clients' card has only cited requests, an arrow would seem to belong to one of them.
-        let cites_requests = frame.summary.citations.last().is_some_and(Citation::has_requests);
         let (run, options, now) =
             (frame.summary.moment, frame.options, frame.summary.moment.scene.now);
-        let read = |since: Instant| {
-            let mut paths = travelling(run.session, run.scene, since);
-            paths.retain(|it| {
-                let has_cards = card_of(it.from).and(card_of(it.to)).is_some();
-                has_cards && !is_probe(it) && it.from != it.to
-            });
-            paths.retain(|path| !cites_requests || is_between_nodes(path));
-            paths
-        };
+        let read = |since: Instant| drawable(frame, card_of, since);
         let mut traffic = Traffic::default();
         let mut shown = probed.map(|node| last_probe(frame, node)).unwrap_or_default();
         if room.is_small() && shown.len() > 1 {
@@ -189,6 +179,21 @@ impl Traffic {
         traffic.packets = shown.iter().filter_map(packet).collect();
         traffic
     }
+}
+
+/// Lists the messages since a time that can be drawn between two cards.
+fn drawable(frame: &Frame<'_>, card_of: CardOf<'_>, since: Instant) -> Vec<MessagePath> {
+    let run = frame.summary.moment;
+    let mut paths = travelling(run.session, run.scene, since);
+    paths.retain(|path| {
+        let has_cards = card_of(path.from).and(card_of(path.to)).is_some();
+        has_cards && !is_probe(path) && path.from != path.to
+    });
+    // If the clients' card has only cited requests, an arrow would seem to belong to one of them.
+    if frame.summary.citations.last().is_some_and(Citation::has_requests) {
+        paths.retain(is_between_nodes);
+    }
+    paths
 }
 
 /// Lists each client's latest request if it was lost, newest first.
