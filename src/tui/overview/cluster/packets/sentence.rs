@@ -4,7 +4,7 @@ use super::super::Frame;
 use super::exchange::Exchange;
 use super::look::{Look, Trouble};
 use crate::lab::text::fault_descriptions::names;
-use crate::sim::Address;
+use crate::sim::{Address, ProcessState};
 
 /// The most nodes that are listed by name.
 const NAMES_MAX: usize = 4;
@@ -25,8 +25,15 @@ pub(super) fn of(frame: &Frame<'_>, exchange: &Exchange, recent: &[Look]) -> Opt
             None => parts.push((name, vec![other(look)])),
         }
     }
-    let (verb, preposition) =
-        if exchange.is_outgoing { ("sends", "to") } else { ("is sent", "by") };
+    // Messages outlive their sender.
+    let nodes = &frame.summary.moment.scene.nodes;
+    let has_crashed =
+        nodes.iter().any(|node| node.address == hub && node.life == ProcessState::Down);
+    let (verb, preposition) = match (exchange.is_outgoing, has_crashed) {
+        (true, true) => ("had sent", "to"),
+        (true, false) => ("sends", "to"),
+        (false, _) => ("is sent", "by"),
+    };
     let part = |(name, nodes): &(String, Vec<Address>)| {
         format!("\"{name}\" {preposition} {}", names(nodes, NAMES_MAX))
     };
