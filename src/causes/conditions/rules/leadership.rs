@@ -24,7 +24,7 @@ const UNNOTICED: ConditionKind = ConditionKind::HeartbeatsArrive { is_temporary:
 pub(super) struct Leadership {
     /// The nodes that consider themselves leader, with their role and epoch.
     leaders: SmallMap<Address, (Role, u64)>,
-    /// The votes on their way, by voter and candidate: the epoch, and the record of the vote.
+    /// The votes on their way, by voter and candidate: the epoch, and the record of the vote's cause.
     cast: BTreeMap<(Address, Address), (u64, EventId)>,
     /// The votes that each candidate has received in its latest epoch.
     votes: SmallMap<Address, (u64, BTreeSet<Address>)>,
@@ -194,7 +194,9 @@ impl Rule for Leadership {
                 if voter == *candidate {
                     self.count_vote(voter, *candidate, *epoch);
                 } else {
-                    self.cast.insert((voter, *candidate), (*epoch, record.id));
+                    // An fsync releases the message of a vote just before the vote is recorded.
+                    let cause = record.because.first().map_or(record.id, |cause| cause.id());
+                    self.cast.insert((voter, *candidate), (*epoch, cause));
                 }
             }
             (EventKind::Life(_), Some(node))

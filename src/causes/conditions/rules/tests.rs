@@ -64,6 +64,21 @@ fn heartbeats_keep_a_deaf_leader_but_not_a_partitioned_one() {
 }
 
 #[test]
+fn a_raft_leader_is_elected_by_exactly_a_majority() {
+    for (nodes, majority) in [(3, 2), (5, 3)] {
+        let cluster = format!("protocol: Raft(), nodes: {nodes}");
+        let rule = |_: &Scenario| leadership::Leadership::default();
+        let mut counts = Vec::new();
+        for condition in logged(rule, &cluster, "CrashStop(node: Leader)") {
+            if let ConditionKind::Elected { voters, .. } = condition.fact.kind {
+                counts.push(voters.len());
+            }
+        }
+        assert_eq!(counts, [majority; 2]);
+    }
+}
+
+#[test]
 fn equal_election_timeouts_split_the_vote() {
     let cluster = r#"protocol: Raft(election_timeout: "150ms..152ms"), nodes: 4"#;
     let conditions =
