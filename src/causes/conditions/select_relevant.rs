@@ -292,6 +292,14 @@ impl Failure<'_> {
         let overlaps = |from, to| exposure::overlaps(tied, (from, to));
         let nodes = [condition.fact.node, condition.fact.peer];
         let is_blamed = |fault| self.causes.is_some_and(|it| it.0.contains(&fault));
+        // The evidence of an undelivered update has its writer, and not the nodes that it never reached.
+        if let ConditionKind::Dropped(DropReason::Fault(fault)) = condition.fact.kind
+            && is_blamed(fault)
+            && self.class == ExplainedFailures::Liveness
+            && self.focus.key.is_some()
+        {
+            return true;
+        }
         (self.is_ancestor)(condition.first().event)
             || match &condition.support {
                 _ if self.is_single_violation => {

@@ -355,6 +355,21 @@ fn one_impaired_link_does_not_stall_gossip_on_a_busy_key() {
 
 #[test]
 #[ignore = "slow"]
+fn an_update_that_misses_a_partitioned_node_is_traced_to_the_dropped_messages() {
+    let case = Case(
+        r#"protocol: Gossip(), nodes: 50, until: "12s",
+            workload: Register(clients: 2, rate_per_second: 10, keys: 64)"#,
+        &[r#"at: "4s", fault: Partition(kind: Complete, isolate: Node("n3"))"#],
+    );
+    for seed in 1..=4 {
+        let (session, analysis) = case.explain(seed);
+        let steps = told(&analysis, &analysis.brief(&session));
+        assert!(steps.iter().any(|step| matches!(step.1.kind, K::Dropped(_))), "seed {seed}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_fault_that_was_healed_long_ago_does_not_contribute_to_a_new_outage() {
     let case = Case(
         r#"protocol: Raft(), nodes: 3, until: "19s", workload: Register(rate_per_second: 20)"#,
