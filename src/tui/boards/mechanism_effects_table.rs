@@ -103,6 +103,7 @@ impl Remedies {
             selected_row: Some(self.selected.0),
             selected_column: self.selected.1,
             column_width_min: COLUMN_WIDTH_MIN,
+            key: String::new(),
         };
         let rows = area.height.saturating_sub(DETAIL_ROWS).max(3).min(grid.height());
         let (top, below) = split_top(area, rows);

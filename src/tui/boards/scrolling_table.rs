@@ -25,6 +25,8 @@ pub(super) struct Grid {
     pub(super) selected_row: Option<usize>,
     pub(super) selected_column: usize,
     pub(super) column_width_min: usize,
+    /// Spells out the cells' abbreviations, beside the count of what is hidden.
+    pub(super) key: String,
 }
 
 impl Grid {
@@ -85,8 +87,9 @@ impl Grid {
         let (left, right) = (columns.start, widths.len() - columns.end);
         let left = (left > 0).then(|| format!("◄ {left} more"));
         let right = (right > 0).then(|| format!("{right} more ►"));
-        let hints = [Some(window.hint()).filter(|hint| !hint.is_empty()), left, right];
-        let hints = hints.into_iter().flatten().collect::<Vec<_>>().join("   ");
+        let hints = [Some(window.hint()), left, right, Some(self.key.clone())];
+        let hints = hints.into_iter().flatten().filter(|hint| !hint.is_empty());
+        let hints = hints.collect::<Vec<_>>().join("   ");
         put(
             buf,
             area,

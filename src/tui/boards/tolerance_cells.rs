@@ -38,9 +38,17 @@ impl Spelling {
             (Spelling::Short, Verdict::Tolerated) => "ok",
             (Spelling::Short, Verdict::Degraded) => "degr.",
             (Spelling::Short, Verdict::ReadOnly) => "r/o",
-            (Spelling::Short, Verdict::NoBound) => "-",
+            (Spelling::Short, Verdict::NoBound) => "none",
             _ => verdict.word(),
         }
+    }
+
+    /// Spells out the abbreviations.
+    fn key(self, strength: Strength) -> String {
+        let short =
+            used_verdicts(strength).filter(|verdict| self.verdict(*verdict) != verdict.word());
+        let explain = |verdict: Verdict| format!("{}={}", self.verdict(verdict), verdict.word());
+        short.map(explain).collect::<Vec<_>>().join("  ")
     }
 
     fn heading(self, class: &Class) -> &'static str {
@@ -69,6 +77,7 @@ impl Spelling {
             selected_row: None,
             selected_column: 0,
             column_width_min: if self == Spelling::Full { COLUMN_WIDTH_MIN } else { 0 },
+            key: self.key(strength),
         }
     }
 }
@@ -88,21 +97,16 @@ const fn style(verdict: Verdict) -> StyleRole {
     }
 }
 
-/// Defines the words that appear in one of the two tables.
-pub(super) fn legend(strength: Strength, width: u16) -> String {
-    let is_used = |verdict: &Verdict| {
+fn used_verdicts(strength: Strength) -> impl Iterator<Item = Verdict> {
+    Verdict::ALL.into_iter().filter(move |verdict| {
         stored().iter().any(|cell| cell.strength == strength && cell.verdict == *verdict)
-    };
-    let spelling = Spelling::for_width(strength, width);
-    let mut definitions = Vec::new();
-    for verdict in Verdict::ALL.into_iter().filter(is_used) {
-        let mut name = spelling.verdict(verdict).to_owned();
-        if name != verdict.word() {
-            name = format!("{name} ({})", verdict.word());
-        }
-        definitions.push(format!("{name}: {}", verdict.meaning()));
-    }
-    definitions.join(" · ")
+    })
+}
+
+/// Defines the words that appear in one of the two tables.
+pub(super) fn legend(strength: Strength) -> String {
+    let define = |verdict: Verdict| format!("{}: {}", verdict.word(), verdict.meaning());
+    used_verdicts(strength).map(define).collect::<Vec<_>>().join(" · ")
 }
 
 /// Returns a title such as `Raft against crash-stop`.

@@ -89,8 +89,7 @@ impl Table {
         prose.add_paragraph(0, StyleRole::Title, &head);
         tolerance_cells::describe(cell, &mut prose);
         prose.add_blank_row(5);
-        let legend = tolerance_cells::legend(self.strength, area.width);
-        prose.add_paragraph(0, StyleRole::Muted, &legend);
+        prose.add_paragraph(2, StyleRole::Muted, &tolerance_cells::legend(self.strength));
         prose.draw(below, buf);
     }
 }

@@ -1,7 +1,6 @@
 //! Keyboard-driven tests of the full-screen tables: tolerance, lattice, mechanisms and remedies.
 
 use crossterm::event::KeyCode;
-use faultlab::faults::FAULTS;
 use faultlab::oracles::Finding;
 use faultlab::tui::app::draw;
 use faultlab::tui::screen_context::OpenScreen;
@@ -76,17 +75,20 @@ fn every_tolerance_cell_is_visible_and_described_in_full_at_80x24() {
         for sentence in [&cell["note"], &cell["worst"]["injected"], &cell["worst"]["measured"]] {
             assert!(joined.contains(sentence.as_str().unwrap_or_default()), "{cell}\n{shown}");
         }
-        let headings = shown.lines().nth(2).expect("a third row").to_lowercase();
-        assert!(headings.contains(cell["class"].as_str().expect("a name")), "{shown}");
-        let rest = FAULTS.iter().fold(headings, |rest, class| rest.replace(class.name, ""));
-        assert!(rest.trim().is_empty(), "a heading is cut: {shown}");
+        let headings: Vec<&str> = shown.lines().nth(3).expect("a row").split_whitespace().collect();
+        let ends = ["stop", "recov.", "sion", "timing", "gray", "tine", "lated", "tion", "load"];
+        assert!(headings == ends && !shown.contains('…'), "a heading is cut: {shown}");
         let mut buffer = Buffer::empty(Rect::new(0, 0, 80, 24));
         draw::draw(&state, buffer.area, &mut buffer);
         let selection = state.theme.ink(StyleRole::Selection).bg;
         let below_tabs = buffer.content.iter().skip(80);
         let selected = below_tabs.filter(|spot| spot.style().bg == selection);
         let word: String = selected.map(ratatui::buffer::Cell::symbol).collect();
-        assert!(!word.is_empty() && shown.contains(&format!(": {}", word.trim())), "{shown}");
+        let verdict = cell["verdict"].as_str().expect("a name").replace('_', " ");
+        let verdict = verdict.replace("read only", "read-only").replace("not applicable", "n/a");
+        let is_explained = shown.contains(&format!("{}={verdict}", word.trim()));
+        assert!(word.trim() == verdict || is_explained, "{shown}");
+        assert!(shown.contains(&format!(": {verdict}")), "{shown}");
     }
 }
 

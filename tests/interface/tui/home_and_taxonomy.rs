@@ -270,7 +270,7 @@ fn the_taxonomy_leads_to_lessons_the_incident_and_the_lattice() {
 fn the_taxonomy_shows_the_tolerance_table_and_a_cell_opens_its_worst_run() {
     let mut state = at_home((80, 24));
     press(&mut state, "T 6 tab down");
-    shows(&mut state, ["PBFT against Byzantine: tolerated", "more ►", "more below"]);
+    shows(&mut state, ["PBFT against Byzantine: tolerated", "Byzan-", "more below"]);
     press(&mut state, "t");
     shows(&mut state, ["Tolerance table", "PBFT against Byzantine: tolerated"]);
     press(&mut state, "esc up");

@@ -143,7 +143,7 @@ impl Taxonomy {
             ..tolerance_cells::grid(&protocols(), strength, area.width)
         };
         let mut legend = Prose::new(theme, area.width);
-        legend.add_paragraph(1, StyleRole::Muted, &tolerance_cells::legend(strength, area.width));
+        legend.add_paragraph(1, StyleRole::Muted, &tolerance_cells::legend(strength));
         let rows = area.height.saturating_sub(legend.height()).max(3).min(grid.height());
         let (top, below) = split_top(area, rows);
         grid.draw(theme, top, buf);
