@@ -46,8 +46,8 @@ pub(crate) fn of_pending(finding: &Finding) -> Said {
         _ => "a client".to_owned(),
     };
     Said::new(
-        format!("Why is {client} still waiting?"),
-        format!("{client} is still waiting for a response"),
+        format!("Why is a request from {client} still waiting?"),
+        format!("a request from {client} is still waiting for a response"),
     )
 }
 

@@ -35,6 +35,7 @@ use state::{Overlay, State};
 use super::boards::Board;
 use super::input::Event;
 use super::input::command::Command;
+use super::lab::lesson_controller::LessonController;
 use super::lab::remedy_search::RemedySearch;
 use super::screen_context::builtin_content;
 use super::screen_context::screen::Request;
@@ -253,9 +254,15 @@ fn advance(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> boo
             lab.helps = lab.helps.take().filter(RemedySearch::is_known);
             lab.helps.iter_mut().for_each(|search| search.pause(true));
         }
+        let was_waiting = lab.leading_lesson().is_some_and(LessonController::runs);
         lab.tick(real_us, out_of_time);
+        let is_waiting = lab.leading_lesson().is_some_and(LessonController::runs);
         if let Some(player) = lab.incident.shown_mut().filter(|_| is_still) {
             player.trip_us = None;
+        }
+        // A request to wait must not stay beneath the result.
+        if was_waiting && !is_waiting {
+            state.toast = None;
         }
 
         controllers::navigate_talk::pause_if_reached(state);

@@ -331,9 +331,10 @@ impl Lab {
         self.incident.swap();
     }
 
-    /// Returns whether something is selected, other than by `park_incident`.
+    /// Returns whether something is selected, other than by `park_incident` or a lesson.
     pub(in crate::tui) fn has_own_selection(&self) -> bool {
         let given = self.incident.player().and_then(|player| player.opened_on);
+        let given = given.or_else(|| self.leading_lesson()?.tutor().selects(self.session()));
         self.aim != Selection::Nothing && Some(self.aim) != given.map(Selection::Member)
     }
 

@@ -54,13 +54,16 @@ impl OnCall {
             {
                 return Some(say(guide::hint(advice, |it| context.hints().name(it))));
             }
-            // A repair would make the guide's sentences false.
+            // A repair would make the guide's sentences false, and would spoil the exam's evidence.
             (_, Phase::Investigating(it))
-                if self.purpose == Purpose::Guided
+                if self.purpose != Purpose::Practice
                     && controls::actions(&it.dashboard, self.selected)
                         .iter()
                         .any(|key| key.0 == command) =>
             {
+                if self.purpose == Purpose::Exam {
+                    return Some(say("The exam asks only for your diagnosis, and has no repairs."));
+                }
                 return Some(say(format!(
                     "This case needs no repair. {} leaves it.",
                     context.hints().name(Command::BACK)
@@ -202,10 +205,17 @@ impl OnCall {
             offers.push(Offer::new(&[Command::StepBack], "back", "Takes back your diagnosis."));
         }
         offers.push(Offer::new(&[Command::OpenLab], "lab", "Opens a new cluster. The case waits."));
-        offers.push(Offer::new(&[Command::OPEN], "done", text::ENDING));
-        let actions = controls::actions(seen, self.selected);
-        let actions = actions.iter().filter(|_| self.purpose != Purpose::Guided);
-        for (command, _, label) in controls::probes(system).iter().chain(actions) {
+        offers.push(if seen.is_diagnosed() {
+            Offer::new(&[Command::OPEN], "done", text::ENDING)
+        } else {
+            let says = "Shows the node's charts. After your diagnosis, it ends the case.";
+            Offer::new(&[Command::OPEN], "charts", says)
+        });
+        let actions = match self.purpose {
+            Purpose::Practice => controls::actions(seen, self.selected),
+            Purpose::Guided | Purpose::Exam => Vec::new(),
+        };
+        for (command, _, label) in controls::probes(system).iter().chain(&actions) {
             offers.push(match command {
                 Command::ShedLoad => Offer::new(&[*command], label, text::shedding(system)),
                 _ => Offer::of(*command, label),

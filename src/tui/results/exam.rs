@@ -7,10 +7,11 @@ use super::missed_case::MissedCase;
 use super::missed_decision::MissedDecision;
 use super::{Section, draw_frame, draw_sections, read_aloud};
 use crate::lessons::format::LessonStep;
+use crate::lessons::progress::Answer;
 use crate::lessons::tutor::Score;
 use crate::lessons::tutor::marked_exam::MarkedExam;
 use crate::lessons::tutor::spaced_review::built_in;
-use crate::lessons::{self, EXAM, LessonProgress};
+use crate::lessons::{self, COURSE, EXAM, LESSONS, LessonProgress};
 use crate::oncall::Class;
 use crate::oncall::case::number::CaseNumber;
 use crate::oncall::course::exam_case;
@@ -18,6 +19,7 @@ use crate::tui::input::command::{Command, LEFT_RIGHT, Scope};
 use crate::tui::page;
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
+use crate::tui::screen_context::startup_options::Options;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::scroll::PAGE_ROWS;
@@ -61,9 +63,31 @@ pub(crate) struct ExamResult {
     /// Whether this attempt or an earlier one has passed.
     is_complete: bool,
     has_open_attempt: bool,
+    /// The number of the course's lessons that the learner has not passed.
+    open_lessons: usize,
     /// The index of the missed question that is shown instead of the score, and its picture.
     shown: Option<(usize, Picture)>,
     scroll: usize,
+}
+
+fn named_class(answer: &Answer) -> Option<Class> {
+    Class::ALL.into_iter().find(|class| Some(*class as usize) == answer.choice)
+}
+
+/// Describes the diagnoses that count as right, although another class was injected.
+fn accepted_diagnoses(exam: &MarkedExam) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (place, (step, answer)) in (1..).zip(exam.checks()) {
+        if let Some(number) = exam_case(exam.sitting(), step.name())
+            && let Some(given) = named_class(answer)
+            && answer.right
+            && given != number.class()
+        {
+            let truth = number.class().title();
+            lines.push(format!("Case {place} was {truth}, but {} fits too.", given.title()));
+        }
+    }
+    lines
 }
 
 fn missed(exam: &MarkedExam) -> Vec<Missed> {
@@ -72,8 +96,7 @@ fn missed(exam: &MarkedExam) -> Vec<Missed> {
     for (step, answer) in exam.checks() {
         let missed = if let Some(number) = exam_case(exam.sitting(), step.name()) {
             cases += 1;
-            let given = Class::ALL.into_iter().find(|class| Some(*class as usize) == answer.choice);
-            let Some(given) = given else { continue };
+            let Some(given) = named_class(answer) else { continue };
             Missed { name: format!("case {cases}"), mistake: Mistake::Case(number, given) }
         } else {
             decisions += 1;
@@ -94,9 +117,11 @@ fn score_line(score: Score, what: &str) -> String {
 
 impl ExamResult {
     /// Returns the result of the latest finished attempt, if there is one.
-    pub fn of(saved: &LessonProgress) -> Option<ExamResult> {
+    pub fn of(saved: &LessonProgress, options: &Options) -> Option<ExamResult> {
         let exam = MarkedExam::latest(built_in(EXAM)?, saved)?;
+        let lessons = LESSONS[..COURSE].iter();
         Some(ExamResult {
+            open_lessons: lessons.filter(|(name, _)| !options.saved(name).is_passed()).count(),
             missed: missed(&exam),
             exam,
             is_complete: saved.is_passed(),
@@ -125,7 +150,11 @@ impl ExamResult {
                 ("Not passed", text.to_owned())
             }
         };
-        (label, vec![text])
+        let mut paragraphs = vec![text];
+        if self.is_complete && self.open_lessons > 0 {
+            paragraphs.push(format!("You have not passed {} of its lessons.", self.open_lessons));
+        }
+        (label, paragraphs)
     }
 
     fn sections(&self, key: &str) -> Vec<Section> {
@@ -138,6 +167,10 @@ impl ExamResult {
             let text =
                 format!("{questions}. {key} shows each with its picture and the right answer.");
             sections.push(("Missed", vec![text]));
+        }
+        let accepted = accepted_diagnoses(&self.exam);
+        if !accepted.is_empty() {
+            sections.push(("Accepted", accepted));
         }
         if self.is_complete {
             let text = "Practice has more on-call cases, and systems to design.";

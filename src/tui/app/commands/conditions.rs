@@ -13,7 +13,7 @@ use crate::tui::views::view_inputs::{Pane, Selection};
 
 pub(super) type Requirement = fn(&Context<'_>) -> Result<(), Text>;
 
-const PAUSED: Text = "The lesson has paused the run. The keys at the bottom go on.";
+const PAUSED: Text = "The run is paused at this step. The keys at the bottom go on.";
 
 pub(super) fn require(holds: bool, otherwise: Text) -> Result<(), Text> {
     holds.then_some(()).ok_or(otherwise)
@@ -58,6 +58,8 @@ pub(super) fn expects_no_start_key(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn outside_lessons(context: &Context<'_>) -> Result<(), Text> {
+    let is_exam = lesson(context).is_some_and(|lesson| lesson.tutor().withholds_feedback());
+    require(!is_exam, "This does not work in the exam.")?;
     let reason = "This does not work in a lesson. Press Backspace to go back a step.";
     require(run(context)?.guide.is_none(), reason)
 }

@@ -5,7 +5,9 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::Board;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
+use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::Page;
+use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overview::Picture;
 use crate::tui::screen_context::OpenScreen;
@@ -107,6 +109,12 @@ fn leave_run(state: &mut State) {
         state.discard_run(State::reveal_screen);
     } else {
         state.serve(vec![Request::Home]);
+        let is_done = |lab: &Lab| {
+            lab.has_reached_goal() || lab.leading_lesson().is_some_and(LessonController::is_over)
+        };
+        if state.lab.as_deref().is_some_and(is_done) {
+            return;
+        }
         state.say(if state.home.is_in_list() {
             "The run is paused. The home screen offers to resume it."
         } else {

@@ -18,6 +18,12 @@ struct Miss {
     why: String,
 }
 
+/// Opens the exam with a fixed salt, which is otherwise random.
+fn begin_exam() -> State {
+    SAVED.with_borrow_mut(|saved| saved.lessons.entry(EXAM.to_owned()).or_default().add_salt(7));
+    start(Start::Lesson(EXAM.into()))
+}
+
 fn diagnose(state: &mut State, knows: bool) {
     let number = state.app().top_as::<OnCall>().expect("a case is open").number;
     let answer = &Dealer::deal(number).answers[0];
@@ -90,12 +96,13 @@ fn facts(screen: &str) -> Vec<String> {
 #[test]
 #[ignore = "slow"]
 fn the_result_of_a_passed_exam_stays_and_leads_to_practice() {
-    let mut state = start(Start::Lesson(EXAM.into()));
+    let mut state = begin_exam();
     sit(&mut state, 1, 2);
     let page = screen(&mut state);
     for words in ["course is complete", "5 of 6 on-call", "9 of 11 design", "3 questions"] {
         assert_shows(&mut state, words);
     }
+    assert_shows(&mut state, "not passed 14 of its lessons");
     state = start(Start::Home);
     assert_shows(&mut state, "complete: the exam is passed");
     press(&mut state, "↓⏎⏎");
@@ -116,7 +123,7 @@ fn the_result_of_a_passed_exam_stays_and_leads_to_practice() {
 #[test]
 #[ignore = "slow"]
 fn each_missed_decision_returns_with_its_own_picture_in_both_attempts() {
-    let mut state = start(Start::Lesson(EXAM.into()));
+    let mut state = begin_exam();
     for attempt in 1..=2 {
         let missed = sit(&mut state, 0, usize::MAX);
         assert_eq!((missed.len(), saved(EXAM).finished), (11, attempt));
@@ -139,7 +146,7 @@ fn each_missed_decision_returns_with_its_own_picture_in_both_attempts() {
 #[test]
 #[ignore = "slow"]
 fn skipping_a_decision_says_that_it_counts_as_wrong() {
-    let mut state = start(Start::Lesson(EXAM.into()));
+    let mut state = begin_exam();
     while state.screen().is_some() || guide(&state).tutor().current_step().asked().is_none() {
         let keys = if state.screen().is_some() { "0⏎" } else { "⏎" };
         press(&mut state, keys);
@@ -149,6 +156,16 @@ fn skipping_a_decision_says_that_it_counts_as_wrong() {
     assert_shows(&mut state, "x skips the question, and counts as wrong");
     press(&mut state, "x");
     assert_shows(&mut state, "so it counts as wrong");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_stray_key_repairs_nothing_in_a_case_of_the_exam() {
+    let mut state = begin_exam();
+    press(&mut state, "⏎⏎");
+    let before = screen(&mut state);
+    press(&mut state, "xnRs↓↑");
+    assert_eq!(screen(&mut state), before);
 }
 
 #[test]

@@ -17,7 +17,8 @@ pub(in crate::tui::app) fn sit(state: &mut State) {
 
 /// Shows the result of the latest finished attempt. Returns whether there is one.
 pub(super) fn show_saved_result(state: &mut State) -> bool {
-    let Some(result) = ExamResult::of(&state.progress(EXAM)) else { return false };
+    let saved = state.progress(EXAM);
+    let Some(result) = ExamResult::of(&saved, &state.options) else { return false };
     state.replace_run(result);
     true
 }
@@ -26,7 +27,7 @@ pub(super) fn show_saved_result(state: &mut State) -> bool {
 pub(super) fn show_new_result(state: &mut State) {
     let Some(lab) = state.lab.as_deref() else { return };
     let Some(lesson) = lab.guide.as_ref().filter(|lesson| lesson.name == EXAM) else { return };
-    if let Some(result) = ExamResult::of(&lesson.tutor().progress(lab.session())) {
+    if let Some(result) = ExamResult::of(&lesson.tutor().progress(lab.session()), &state.options) {
         state.replace_run(result);
     }
 }

@@ -107,7 +107,7 @@ fn the_tolerance_table_shows_every_class_from_80_columns_on() {
         for width in [80, 100, 115, 120] {
             let screen = screen_of(&mut state, (width, 24));
             let raft = screen.lines().find(|row| row.starts_with("Raft  ")).expect("it is listed");
-            let cells = raft.replace("no bound", "-").split_whitespace().count() - 1;
+            let cells = raft.replace("no bound", "none").split_whitespace().count() - 1;
             assert_eq!(cells, tolerance::classes().count(), "{screen}");
             assert!(!screen.contains("more ►") && !screen.contains('…'), "{screen}");
         }

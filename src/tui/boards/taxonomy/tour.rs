@@ -40,6 +40,14 @@ impl ClassTour {
         ORDER.iter().position(|digit| *digit == self.taxonomy.profile().digit).unwrap_or(0)
     }
 
+    /// Returns the parts of the class's description that use other terms.
+    fn text(&self) -> String {
+        let class = self.taxonomy.profile();
+        let definition = &class.term().definition;
+        [definition, class.clients_see, class.detected_by, class.missed_by, class.remedies]
+            .join(" ")
+    }
+
     fn is_at_last(&self) -> bool {
         self.place() + 1 == ORDER.len()
     }
@@ -74,6 +82,7 @@ impl Screen for ClassTour {
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
         match command {
             Command::OPEN => return Some(self.go_on(context)),
+            Command::Glossary => return Some(vec![Request::Glossary(self.text())]),
             Command::BACK => return Some(vec![Request::Close]),
             INJECT | Command::OpenLab => {
                 let back =
@@ -113,7 +122,10 @@ impl Screen for ClassTour {
         let mut canvas = Canvas { buf, theme: context.theme, area: page };
         page::draw_header(TITLE, (self.place() + 1, ORDER.len()), page, &mut canvas);
         let below = split_top(page, 1 + page::gap(page)).1;
-        let rest = Footer::of(context).draw(context, below, canvas.buf, drawn);
+        // The panel names the other keys, and a newcomer needs the glossary's.
+        let mut needed = context.key_hints(&context.own_offers());
+        let optional = needed.split_off(needed.len().min(1));
+        let rest = Footer::new(context, needed, optional).draw(context, below, canvas.buf, drawn);
         let notice = page::notice_rows(context.toast, page.width);
         let body = split_top(page::draw_last_rows(&notice, rest, &mut canvas), ROWS_MAX).0;
         self.taxonomy.draw_classes_and_panel(context, INJECT, body, buf, drawn);

@@ -69,7 +69,8 @@ pub(super) fn clue(system: System, clue: &Clue) -> String {
             responses.failed()
         ),
         Clue::SlowRequests { node, responses } => {
-            format!("real requests to {}: {}", name(node), symptoms::responses(*responses))
+            let responses = symptoms::responses(*responses);
+            format!("real requests to {} are slow ({responses})", name(node))
         }
         Clue::Running { node } => {
             format!("{} answers pings, and has not restarted", name(node))

@@ -77,7 +77,7 @@ fn alternatives(marked: &Marked) -> Option<String> {
         return None;
     }
     let classes = list(marked.accepted.iter().map(|class| class.title()), "and");
-    Some(format!("{} are accepted here.", capitalised(&classes)))
+    Some(format!("{} are accepted, as each fits the evidence.", capitalised(&classes)))
 }
 
 pub(super) fn of_diagnosis(debrief: &Debrief) -> Option<Verdict> {
