@@ -120,6 +120,13 @@ impl Lab {
         };
         summary.subject = self.subject_of(&summary.assessment, summary.topic);
         if self.follows_topic() {
+            // Skipping to a task's result leaves no shot, but its headline is still about that update.
+            if self.has_reached_goal()
+                && let Some(last) = summary.subject.steps().last()
+                && let topic @ Topic::Update { .. } = last.topic
+            {
+                summary.show_without_shot(topic);
+            }
             summary.cite(self.citations(&summary.subject, event));
         }
         summary

@@ -121,13 +121,18 @@ impl<'a> RunSummary<'a> {
 
     /// Adds what the headline cites. Without a shot, the cards then show the key that it is about.
     pub(crate) fn cite(&mut self, citations: Vec<Citation>) {
-        let run = self.moment;
-        if self.shot().is_none()
-            && let Some(topic) = citations.last().and_then(|last| last.topic(run.session))
-        {
-            self.diagram = run.session.diagram_of(run.scene, self.hit_node(), &topic.into());
+        if let Some(topic) = citations.last().and_then(|last| last.topic(self.moment.session)) {
+            self.show_without_shot(topic);
         }
         self.citations = citations;
+    }
+
+    /// Draws the diagram of `topic`, unless a shot has chosen another.
+    pub(crate) fn show_without_shot(&mut self, topic: Topic) {
+        let run = self.moment;
+        if self.shot().is_none() {
+            self.diagram = run.session.diagram_of(run.scene, self.hit_node(), &topic.into());
+        }
     }
 
     fn followed_diagram(&self, shot: &Shot, focus: &Focus) -> Option<Diagram> {

@@ -170,7 +170,7 @@ impl ExamResult {
         }
         let accepted = accepted_diagnoses(&self.exam);
         if !accepted.is_empty() {
-            sections.push(("Accepted", accepted));
+            sections.push(("Also right", accepted));
         }
         if self.is_complete {
             let text = "Practice has more on-call cases, and systems to design.";

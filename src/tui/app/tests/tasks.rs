@@ -400,6 +400,10 @@ fn the_gossip_picture_counts_the_nodes_that_hold_the_corrupt_value_as_it_spreads
         assert!(shown.iter().all(|(own, _)| *own == key), "{keys}: {shown:?}");
         assert_eq!(count, 50, "{keys}");
         learner.sees(&["✓ DONE", "to all 50 nodes"]);
+
+        let mut impatient = Learner::at(GOSSIP, size);
+        impatient.press(&format!("{keys}x"));
+        assert_eq!(check_corruption_picture(&impatient), Some((key, count)), "{keys}");
         if keys == "6t" {
             learner.sees(&["That one corrupt value spreads"]);
         }
