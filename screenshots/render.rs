@@ -132,7 +132,8 @@ fn two_liars() -> Result<Buffer, &'static str> {
     for _ in 0..KEYS_MAX {
         let shown = screen(&mut lesson, SIZE);
         let text: String = shown.content.iter().map(Cell::symbol).collect();
-        let key = if text.contains("show me") { Code::Char('x') } else { Code::Enter };
+        let is_asking = text.contains("show me") || text.contains("give up");
+        let key = if is_asking { Code::Char('x') } else { Code::Enter };
         app::input(&mut lesson, key);
         // In a beat with motion, the first Enter finishes that.
         if text.contains("Two liars among four") {
