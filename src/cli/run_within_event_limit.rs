@@ -3,15 +3,15 @@
 use crate::cli::output::progress_line::set_task;
 use crate::cli::output::text_layout::{count, format_thousands};
 use crate::cli::{CliError, Result};
-use crate::lab::incidents::Incident;
+use crate::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::build_simulation;
 use crate::lab::scenario::overrides;
 use crate::lab::{Driver, Scenario, Session};
 use crate::lab::{ScenarioFile, WhatIf};
 use crate::lessons::Lesson;
+use crate::lessons::course::Story;
 use crate::lessons::format::LessonStep;
-use crate::lessons::story::Story;
 use crate::sim::{Instant, Span, TraceLevel, TraceSink};
 use crate::talks::Talk;
 

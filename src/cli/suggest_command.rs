@@ -2,9 +2,10 @@
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
+use crate::incidents;
+use crate::lab::RunSource;
 use crate::lab::parse::name_lookup;
 use crate::lab::parse::translate_ron_errors::one_of;
-use crate::lab::{RunSource, incidents};
 use crate::lessons::{LESSONS, topics};
 use crate::talks::TALKS;
 

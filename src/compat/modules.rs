@@ -107,7 +107,7 @@ pub mod oracles_progress {
 }
 
 pub mod lab {
-    pub use crate::lab::incidents::builtin_summaries as incident;
+    pub use crate::incidents::builtin_summaries as incident;
     pub use crate::lab::parse::{
         encoding, name_lookup as named, source_map as place, translate_ron_errors as wording,
     };

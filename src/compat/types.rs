@@ -266,8 +266,8 @@ pub mod faults_validate {
     pub use crate::faults::validate::InvalidFault as Wrong;
 }
 
-pub mod lab_incidents_builtin_summaries {
-    pub use crate::lab::incidents::builtin_summaries::WhatIfSummary as Otherwise;
+pub mod incidents_builtin_summaries {
+    pub use crate::incidents::builtin_summaries::WhatIfSummary as Otherwise;
 }
 
 pub mod lab_query_received_messages {

@@ -1,10 +1,9 @@
 //! Scenarios and interactive runs: sessions, time travel, branches and replays.
 //!
-//! Non-goals: root-cause analysis (`causes`), rendering (`tui`), file I/O (`cli`).
+//! Non-goals: root-cause analysis (`causes`), real outages (`incidents`), choosing what to show
+//! (`narration`), rendering (`tui`), file I/O (`cli`).
 
 pub(crate) mod assessment;
-pub(crate) mod following;
-pub(crate) mod incidents;
 pub mod parse;
 pub mod replay;
 pub mod run_source;
@@ -12,14 +11,10 @@ pub mod scenario;
 pub(crate) mod service_levels;
 pub mod session;
 mod simulation_driver;
-pub(crate) mod subject;
 pub mod text;
-pub(crate) mod tour;
 pub mod trace_queries;
-pub(crate) mod walkthrough;
 pub(crate) mod what_if;
 
-pub use incidents::builtin_summaries::Incident;
 pub use parse::encoding::decode;
 pub use parse::{Problem, Report, read_ron, read_text, write_ron};
 pub use replay::Replay;
@@ -41,5 +36,6 @@ pub use simulation_driver::{Driver, Position};
 
 #[doc(hidden)]
 pub use crate::compat::modules::lab::*;
+pub use crate::compat::moved::lab::*;
 #[doc(hidden)]
 pub use crate::compat::types::lab::*;

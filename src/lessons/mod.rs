@@ -1,7 +1,7 @@
 //! Interactive lessons: predict an outcome, inject a fault, observe the run, and read the
 //! explanation.
 //!
-//! `story` has the lessons of format version 3. The rest serves versions 1 and 2, which the exercises
+//! `course` has the lessons of format version 3. The rest serves versions 1 and 2, which the exercises
 //! and the exam use: `format` defines the lesson file, `validate` checks it, and `conditions` evaluates its
 //! predicates against a run. `tutor` leads the learner through the steps and produces a
 //! `page_content` for display. `progress` stores answers, and `lint` plays each lesson to find
@@ -12,10 +12,11 @@
 //! Rendering belongs in `tui` and file access in `cli`.
 //!
 //! CONTRIBUTING.md says how to add a lesson. The types of versions 1 and 2 are released and cannot
-//! grow, so new features belong in `story`.
+//! grow, so new features belong in `course`.
 
 mod builtin;
 pub mod conditions;
+pub(crate) mod course;
 #[cfg(test)]
 mod exam_tests;
 pub mod format;
@@ -28,7 +29,6 @@ pub mod progress;
 pub(crate) mod review_plan;
 pub(crate) mod setback;
 pub(crate) mod short_path;
-pub(crate) mod story;
 #[cfg(test)]
 mod tests;
 pub(crate) mod topics;

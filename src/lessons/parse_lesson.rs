@@ -1,7 +1,7 @@
 //! Parses and validates a lesson file.
 
 use super::format::Lesson;
-use super::{story, validate, version};
+use super::{course, validate, version};
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::revisions;
 use crate::lab::{Problem, Report, read_ron};
@@ -26,7 +26,10 @@ pub fn read_lesson(name: &str, text: &str) -> Result<Lesson, Report> {
 pub(super) fn read_with_problems(name: &str, text: &str) -> Result<(Lesson, Vec<Problem>), Report> {
     let blame_version = |report| version::mismatch(text).map_or(report, |it| it.report(name, text));
     if version::is_story(text) {
-        return Ok((story::read(name, text).map_err(blame_version)?.into_lesson(text), Vec::new()));
+        return Ok((
+            course::read(name, text).map_err(blame_version)?.into_lesson(text),
+            Vec::new(),
+        ));
     }
     let mut lesson: Lesson = read_ron(name, text).map_err(blame_version)?;
     refuse_directives(&lesson).map_err(|problem| problem.report(name, text))?;

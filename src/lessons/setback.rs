@@ -1,7 +1,7 @@
 //! Finds out whether a resumed lesson is behind the point at which the learner left it.
 
-use super::story::format::ANSWER_PREFIX;
-use super::story::player::Player;
+use super::course::format::ANSWER_PREFIX;
+use super::course::player::Player;
 use super::{LessonProgress, Tutor};
 
 /// How far back a learner has to go.

@@ -1,6 +1,6 @@
 //! What a plan itself destroyed: data, the quorum or a whole service.
 
-use super::case::story::Story;
+use super::case::situation::Story;
 use super::mitigation::{Action, Plan, cured_at, is_spare, works};
 use super::observe::ledger::{Ledger, Stall};
 use super::{Node, System};

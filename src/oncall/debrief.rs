@@ -2,7 +2,7 @@
 
 use super::bystander::{self, Bystanders};
 use super::case::fault::Kind;
-use super::case::story::Story;
+use super::case::situation::Story;
 use super::case::{Answer, Case};
 use super::follow_up::{self, FollowUp};
 use super::investigation::Investigation;

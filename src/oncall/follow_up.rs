@@ -2,7 +2,7 @@
 
 use super::Node;
 use super::case::fault::{Home, Kind};
-use super::case::story::Story;
+use super::case::situation::Story;
 use super::damage::Damage;
 use super::mitigation::{Action, Leftover, includes};
 use super::scoring::Outcome;

@@ -2,7 +2,7 @@
 
 use super::Node;
 use super::case::fault::{Fault, Home, Kind};
-use super::case::story::Story;
+use super::case::situation::Story;
 use crate::sim::{Instant, Span};
 
 /// How long load shedding stays on.

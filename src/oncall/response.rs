@@ -2,7 +2,7 @@
 
 use super::Node;
 use super::case::fault::{Fault, Home, Kind};
-use super::case::story::Story;
+use super::case::situation::Story;
 use super::mitigation::{Action, Plan, cured_at, includes};
 use super::scoring::{Outcome, exceeds};
 use crate::sim::Instant;

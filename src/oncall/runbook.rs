@@ -6,7 +6,7 @@
 
 use super::Node;
 use super::case::fault::{Fault, Home, Kind};
-use super::case::story::Story;
+use super::case::situation::Story;
 use super::mitigation::{self, Action, Plan};
 use super::observe::probe::PROBE_TIME;
 use super::observe::telemetry::before;

@@ -1,7 +1,7 @@
 //! Carries out a plan in the simulator: as inputs to a run, or as a scenario for the lab.
 
 use super::case::fault::{self, Fault, target};
-use super::case::story::Story;
+use super::case::situation::Story;
 use super::mitigation::{Action, Plan, SHEDDING_TIME, completed_at, removed_at, works};
 use super::observe::telemetry::before;
 use super::{Node, System};

@@ -6,7 +6,7 @@
 
 use super::case::Case;
 use super::case::fault::{self, Fault, Kind, target, zone_fault};
-use super::case::story::Story;
+use super::case::situation::Story;
 use super::damage::{self, Damage};
 use super::mitigation::{self, Action, Leftover, Plan};
 use super::observe::probe::PROBE_TIME;

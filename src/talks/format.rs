@@ -254,7 +254,7 @@ impl Run {
 
 impl Talk {
     /// Returns the incident from which the talk was generated, if any.
-    pub(crate) fn source_incident(&self) -> Option<&'static crate::lab::incidents::Incident> {
+    pub(crate) fn source_incident(&self) -> Option<&'static crate::incidents::Incident> {
         match self.runs.first()?.scenario {
             ScenarioRef::Incident(incident) => Some(incident),
             _ => None,

@@ -2,7 +2,7 @@
 
 use super::format::Talk;
 use super::navigation::TalkPosition;
-use crate::lab::incidents::scenario_reference::unknown_name_error;
+use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::PlannedFault;
 use crate::lab::scenario::validate::{Checked, check_fault_spec, require};

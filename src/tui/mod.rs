@@ -13,14 +13,15 @@ pub mod app;
 mod background;
 pub mod boards;
 mod cast;
+pub(crate) mod course;
 pub(crate) mod design;
+pub(crate) mod exercise;
 pub mod export;
 pub mod home;
 pub(crate) mod incident;
 pub mod input;
 #[cfg_attr(not(test), expect(clippy::disallowed_fields, reason = "it owns the run"))]
 pub mod lab;
-pub mod lesson;
 mod manual;
 pub(crate) mod oncall;
 pub mod overlays;
@@ -29,7 +30,6 @@ mod page;
 pub(crate) mod results;
 pub mod screen_context;
 mod slide;
-pub(crate) mod story;
 pub mod talk;
 #[cfg(feature = "terminal")]
 pub mod terminal;
@@ -47,5 +47,6 @@ pub use widgets::theme::Theme;
 
 #[doc(hidden)]
 pub use crate::compat::modules::tui::*;
+pub use crate::compat::moved::tui::*;
 #[doc(hidden)]
 pub use crate::compat::types::tui::*;

@@ -4,15 +4,15 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use unicode_width::UnicodeWidthStr;
 
-use crate::lessons::story::format::View;
-use crate::lessons::story::markup::Phrase;
+use crate::lessons::course::format::View;
+use crate::lessons::course::markup::Phrase;
 use crate::talks::audience_votes::answer_letter;
 use crate::talks::deck::Shown;
 use crate::talks::{Answer, Phase};
 use crate::tui::cast::{STAGE_INKS, motion};
+use crate::tui::course::figure::{Figure, Shortfall, rows};
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, key_hints};
-use crate::tui::story::figure::{Figure, Shortfall, rows};
 use crate::tui::talk::presenter::{Presenter, TalkMode};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::big_text::{self, Size};

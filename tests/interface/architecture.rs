@@ -17,16 +17,13 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
     ("faults", &["sim"]),
     ("oracles", &["sim"]),
     ("lab", &["protocols", "faults", "mechanisms", "workloads", "oracles", "sim"]),
-    ("causes", &["lab", "faults", "mechanisms", "workloads", "oracles", "sim"]),
+    ("incidents", &["lab", "protocols", "faults", "sim"]),
+    ("narration", &["lab", "protocols", "faults", "mechanisms", "workloads", "oracles", "sim"]),
+    ("causes", &["incidents", "lab", "faults", "mechanisms", "workloads", "oracles", "sim"]),
     (
         "experiments",
-        &["lab", "causes", "protocols", "faults", "mechanisms", "workloads", "oracles", "sim"],
-    ),
-    // A lesson can show rows of the measured tolerance table.
-    (
-        "lessons",
         &[
-            "experiments",
+            "incidents",
             "lab",
             "causes",
             "protocols",
@@ -37,7 +34,24 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
             "sim",
         ],
     ),
-    ("talks", &["lessons", "lab", "faults", "oracles", "sim"]),
+    // A lesson can show rows of the measured tolerance table.
+    (
+        "lessons",
+        &[
+            "experiments",
+            "narration",
+            "incidents",
+            "lab",
+            "causes",
+            "protocols",
+            "faults",
+            "mechanisms",
+            "workloads",
+            "oracles",
+            "sim",
+        ],
+    ),
+    ("talks", &["lessons", "incidents", "lab", "faults", "oracles", "sim"]),
     // In these two, only the long sweeps use `experiments`, for the thread pool.
     ("oncall", &["lessons", "experiments", "lab", "protocols", "faults", "workloads", "sim"]),
     ("design", &["oncall", "lessons", "experiments", "causes", "lab", "oracles", "sim"]),
@@ -50,6 +64,8 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
             "lessons",
             "experiments",
             "causes",
+            "narration",
+            "incidents",
             "lab",
             "faults",
             "mechanisms",
@@ -58,6 +74,9 @@ const MAY_IMPORT: &[(&str, &[&str])] = &[
         ],
     ),
 ];
+
+/// The one file that imports a higher layer, and that layer. ARCHITECTURE.md gives the reason.
+const UPWARD_IMPORT: (&str, &str) = ("src/lab/assessment/service_levels.rs", "incidents");
 
 /// Identifiers banned in the layers below the TUI: clocks, I/O, the terminal and other sources of
 /// nondeterminism.
@@ -117,7 +136,7 @@ const UNLISTED: &[&str] = &[
 ];
 
 /// Modules whose subfolders must not import each other in a cycle.
-const ACYCLIC: &[&str] = &["tui", "lab", "lessons"];
+const ACYCLIC: &[&str] = &["tui", "lab", "narration", "lessons"];
 
 struct Source {
     path: String,
@@ -186,7 +205,8 @@ fn modules_import_only_lower_layers() {
             let is_old_name = module_name == "compat" && mention.binds == Some("*");
             // `share` exists only in tests.
             let is_own = module_name == source.top_module() || module_name == "share";
-            if !is_own && !is_old_name && !below.contains(&module_name) {
+            let is_exception = (source.path.as_str(), module_name) == UPWARD_IMPORT;
+            if !is_own && !is_old_name && !is_exception && !below.contains(&module_name) {
                 wrong.push(format!("{}: {}", source.path, mention.path.join("::")));
             }
         }
@@ -288,7 +308,8 @@ fn names_in_the_map() -> Vec<Vec<String>> {
 fn the_map_has_a_line_for_each_folder() {
     let lines = names_in_the_map();
     let mut missing = Vec::new();
-    for (parent, prefix) in [("src/tui", "tui"), ("src/lab", "lab"), ("tests", "tests")] {
+    for parent in ["src/tui", "src/lab", "src/narration", "src/lessons", "tests"] {
+        let prefix = parent.trim_start_matches("src/");
         for entry in fs::read_dir(root().join(parent)).expect("the folder is there") {
             let entry = entry.expect("a folder can be listed");
             let name = format!("{prefix}/{}", entry.file_name().display());

@@ -9,10 +9,11 @@ use super::pin_fault_targets;
 use super::remedy_candidates::{SafetyEffect, safety_effect};
 #[doc(hidden)]
 pub use crate::compat::types::causes_counterfactual_variants::*;
+use crate::incidents::builtin_summaries::Incident;
 use crate::lab::parse::name_lookup;
 use crate::lab::session::same_targets::for_rerun;
 use crate::lab::text::fault_descriptions;
-use crate::lab::{Change, ComparisonRun, Incident, Scenario, Session};
+use crate::lab::{Change, ComparisonRun, Scenario, Session};
 use crate::oracles::client_harm::Harm;
 use crate::sim::{FaultId, Instant};
 

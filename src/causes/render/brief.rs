@@ -23,7 +23,7 @@ use crate::lab::scenario::QuorumRule;
 use crate::lab::session::request_log::Status;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::text::decisions;
-use crate::lab::text::narration::as_sentence;
+use crate::lab::text::node_steps::as_sentence;
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{fault_descriptions, statements};
 use crate::lab::trace_queries::excerpt::is_message;

@@ -10,7 +10,7 @@ use crate::causes::{CauseAnalysis, Exhibit};
 use crate::lab::Session;
 use crate::lab::assessment::{Assessment, FailureKind, Grade, State, Unobserved};
 use crate::lab::scenario::suggested_overrides::useful_timeouts;
-use crate::lab::text::narration::narrate;
+use crate::lab::text::node_steps::narrate;
 use crate::lab::text::values::ValueNames;
 use crate::lab::trace_queries::excerpt::Excerpt;
 use crate::sim::{

@@ -15,7 +15,8 @@ use crate::cli::{
     resolve_run_argument,
 };
 use crate::faults::FaultSpec;
-use crate::lab::incidents::scenario_reference::unknown_name_error;
+use crate::incidents;
+use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::FILE_BYTES_MAX;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
@@ -24,7 +25,7 @@ use crate::lab::scenario::ineffective_settings::warnings;
 use crate::lab::scenario::script::saved_seed;
 use crate::lab::scenario::{Expectation, builtin};
 use crate::lab::text::service_levels;
-use crate::lab::{Origin, Problem, Scenario, decode, incidents, read_described};
+use crate::lab::{Origin, Problem, Scenario, decode, read_described};
 use crate::lab::{Session, scenario::script::moments::MOMENTS};
 use crate::lessons;
 use crate::lessons::{LESSONS, Lesson, LessonStep};

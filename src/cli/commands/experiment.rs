@@ -10,8 +10,8 @@ use crate::experiments::harness::parameter::parameter_title;
 use crate::experiments::harness::table::in_columns;
 use crate::experiments::studies::incident_what_ifs;
 use crate::experiments::{Cell, Outcome, Row};
-use crate::lab::incidents;
-use crate::lab::incidents::Incident;
+use crate::incidents;
+use crate::incidents::Incident;
 
 /// The arguments of `experiment`.
 #[derive(Debug, clap::Args)]

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use crate::cli::files;
 use crate::cli::{CliError, Result, print};
-use crate::lab::incidents;
+use crate::incidents;
 use crate::lab::scenario::builtin;
 use crate::{lessons, talks};
 

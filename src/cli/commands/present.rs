@@ -12,12 +12,13 @@ use crate::cli::run_within_event_limit::{require_fit, require_incident_fit, requ
 use crate::cli::{
     CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, launch_tui, print, print_error,
 };
+use crate::incidents;
 use crate::lab::parse::source_map::locate_field;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::script;
-use crate::lab::{Replay, RunSource, decode, incidents, read_ron, write_ron};
+use crate::lab::{Replay, RunSource, decode, read_ron, write_ron};
 use crate::lessons::read_lesson;
 use crate::sim::Span;
 use crate::talks;

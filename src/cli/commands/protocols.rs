@@ -16,7 +16,7 @@ use crate::lab::parse::{name_lookup, source_map};
 use crate::lab::scenario::Expectation;
 use crate::lab::scenario::build_simulation::delivery_properties;
 use crate::lab::text::message_label;
-use crate::lab::tour::Tour;
+use crate::narration::lab_experiments::Tour;
 use crate::oracles;
 use crate::oracles::display_names::Category;
 use crate::oracles::{Kind, OF_LOAD, OF_MONITORS, Severity, display_names};

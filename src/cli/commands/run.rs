@@ -18,7 +18,7 @@ use crate::cli::{
     CliError, NOT_AS_EXPECTED, Result, defences, explain_run, idle_lines, print, print_error,
     print_json_line, resolve_run_argument, run_seeds, run_within_event_limit,
 };
-use crate::lab::incidents::Incident;
+use crate::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::expectations::Spellings;
 use crate::lab::scenario::ineffective_settings::warnings;
@@ -347,7 +347,7 @@ fn print_incident(incident: &'static Incident, session: &Session, share: bool) -
         format!("SLO not met: {}\n", service_levels::describe_objective(&one))
     };
     let unmet: Vec<String> = unmet.chain(unmet_slo(session).into_iter().map(missed)).collect();
-    let note = if crate::lab::incidents::of(session.scenario()).is_some() {
+    let note = if crate::incidents::of(session.scenario()).is_some() {
         ""
     } else {
         "A replay token holds only the service graph. Share the file for the map and the cascade.\n"

@@ -10,8 +10,8 @@ use unicode_width::UnicodeWidthStr;
 use super::text_layout::padded;
 use crate::experiments::studies::incident_what_ifs::UNFINISHED;
 use crate::experiments::{Outcome, Row};
+use crate::incidents::{Incident, IncidentRun, Statistic};
 use crate::lab::Session;
-use crate::lab::incidents::{Incident, IncidentRun, Statistic};
 use crate::sim::collections::SmallMap;
 
 /// Formats the text report of a simulated incident: its headline, timeline, figures and sources,

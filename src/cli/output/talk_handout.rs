@@ -4,7 +4,7 @@
 
 use super::markdown::{escape, table};
 use super::text_layout::{capitalised, count};
-use crate::lab::incidents::{Class, Incident};
+use crate::incidents::{Class, Incident};
 use crate::lessons::glossary;
 use crate::sim::collections::Sort;
 use crate::talks::{Phase, Question, Talk, TalkStep};

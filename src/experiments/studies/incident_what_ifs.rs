@@ -6,8 +6,9 @@ pub use crate::compat::types::experiments_studies_incident_what_ifs::*;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::harness::trials::parallel_map;
 use crate::experiments::{Experiment, Measured, Trials};
-use crate::lab::incidents::{Incident, IncidentRun, Rerun, Statistic};
-use crate::lab::{Scenario, incidents};
+use crate::incidents;
+use crate::incidents::{Incident, IncidentRun, Rerun, Statistic};
+use crate::lab::Scenario;
 use crate::sim::collections::Sort;
 
 /// The experiment that runs the built-in incident and each of its what-if scenarios.

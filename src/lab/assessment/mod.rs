@@ -131,6 +131,12 @@ impl<'a> Assessment<'a> {
         self.active_fault().or(self.faults.last())
     }
 
+    /// Returns whether a fault hit the leader when it was injected, or targets the current one.
+    pub(crate) fn is_on_leader(&self, fault: &AssessedFault) -> bool {
+        let leader = self.cluster.leaders.first();
+        fault.has_hit_leader || leader.is_some_and(|(node, _)| fault.targets.contains(node))
+    }
+
     /// Returns the newest fault besides the assessed one that has acted, and is not healed.
     pub(crate) fn other_fault(&self) -> Option<&AssessedFault> {
         let own = self.fault()?.fault.id;

@@ -1,7 +1,6 @@
 //! The injection or repair that the screen is about.
 
 use super::{AssessedFault, FaultEffect};
-use crate::lab::tour::Tour;
 use crate::lab::{Fault, Session};
 use crate::sim::script::directive::NO_FAULT;
 use crate::sim::{Input, Instant, Span, TimedInput};
@@ -24,7 +23,7 @@ impl Occasion {
 
     /// Returns the latest one. Lessons, service graphs and a script that is not over have none.
     pub fn latest(session: &Session) -> Option<Occasion> {
-        if session.is_in_lesson() || Tour::of(session).is_none() {
+        if session.is_in_lesson() || !session.is_free_running_cluster() {
             return None;
         }
         let inputs = session.past_inputs();

@@ -4,10 +4,11 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use crate::incidents;
+use crate::lab::Session;
 use crate::lab::service_levels::{
     GroupServiceLevel, ObjectiveResult, Recovery, ServiceLevels, Status,
 };
-use crate::lab::{Incident, Session};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Levels {
@@ -20,7 +21,7 @@ impl Levels {
     /// returns `None` for a replay of a real incident, because its scaled clock distorts latencies.
     pub(super) fn of(session: &Session) -> Option<Levels> {
         let recorder = session.service_levels();
-        let recorder = recorder.filter(|_| Incident::of(session.scenario()).is_none())?;
+        let recorder = recorder.filter(|_| incidents::of(session.scenario()).is_none())?;
         let measured = recorder.sampled(session.clock());
         Some(Levels { judgements: measured.check_objectives(&session.scenario().slo), measured })
     }

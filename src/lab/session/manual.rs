@@ -9,6 +9,7 @@ use crate::lab::scenario::script::validate::{self, LINES_MAX};
 use crate::lab::scenario::script::{SEED_COMMENT, idle, moments};
 use crate::lab::scenario::validate::{RUN_MAX, require};
 use crate::lab::scenario::{PlannedSwitch, Scenario};
+use crate::protocols::ProtocolSpec;
 use crate::sim::Address;
 use crate::sim::kernel::director::{self, Clock, Director, Waiting};
 use crate::sim::script::directive::{self, Cue, NO_FAULT};
@@ -71,6 +72,13 @@ impl Session {
 
     pub(crate) fn has_sentences(&self) -> bool {
         self.next_line() > 0
+    }
+
+    /// Returns whether the run is of a built-in protocol other than a service graph, and no script
+    /// holds its clock.
+    pub(crate) fn is_free_running_cluster(&self) -> bool {
+        let is_service_graph = matches!(self.scenario().protocol, ProtocolSpec::Mesh(_));
+        !is_service_graph && self.custom_protocol().is_none() && self.runs_by_itself()
     }
 
     /// Returns whether the run has no sentences, or the last of them has started the clock.

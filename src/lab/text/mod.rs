@@ -12,7 +12,7 @@ mod fault_primitives;
 pub(crate) mod findings;
 pub(crate) mod message_fields;
 pub mod message_label;
-pub(crate) mod narration;
+pub(crate) mod node_steps;
 pub(crate) mod reactions;
 pub(crate) mod results;
 mod sent_messages;

@@ -1,6 +1,6 @@
 //! Says the result of one action: its most telling step, and what the clients learned.
 
-use super::narration::{self, as_sentence};
+use super::node_steps::{self, as_sentence};
 use super::values::ValueNames;
 use super::{message_label, trace_record};
 use crate::lab::{Names, Session};
@@ -53,7 +53,7 @@ fn weight(session: &Session, step: &Record) -> Option<Weight> {
         }
         _ => it.decision().filter(|it| !it.1.kind.is_routine()).map(|_| Weight::Decision),
     };
-    narration::effects(session, step).into_iter().filter_map(of_effect).chain(own).max()
+    node_steps::effects(session, step).into_iter().filter_map(of_effect).chain(own).max()
 }
 
 fn records(session: &Session, since: EventId) -> impl Iterator<Item = &Record> {
@@ -81,7 +81,7 @@ fn tell_step(session: &Session, step: &Record, since: EventId) -> Option<String>
         {
             Some(format!("{who} restarts, and remembers only what is on its disk."))
         }
-        _ => narration::narrate(session, step).into_iter().next(),
+        _ => node_steps::narrate(session, step).into_iter().next(),
     }
 }
 

@@ -2,8 +2,8 @@
 
 use super::topics;
 use crate::lab::Session;
-use crate::lab::following::Topic;
 use crate::oracles::finding_facts;
+use crate::protocols::common::topic::Topic;
 use crate::sim::{ClientReport, DecisionKind, EventId, EventKind, Op, Outcome, Record};
 
 /// The most records that are searched before the read.

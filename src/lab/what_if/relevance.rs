@@ -8,7 +8,6 @@ use crate::faults::{Cut, Effect, FaultSpec, Target};
 use crate::lab::assessment::{AssessedFault, Assessment, FaultEffect};
 use crate::lab::scenario::overrides;
 use crate::lab::session::scenario_variant::{largest_domain, quorums_intersect};
-use crate::lab::tour::is_on_leader;
 use crate::lab::{Change, Scenario, Session};
 use crate::protocols::ProtocolSpec;
 use crate::sim::kernel::faults::disk_writes::PATIENCE;
@@ -71,7 +70,7 @@ fn hits_leader(run: &Assessment<'_>, fault: &AssessedFault) -> bool {
         run.session.scenario().protocol,
         ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_)
     );
-    is_on_leader(run, fault)
+    run.is_on_leader(fault)
         || matches!(fault.fault.spec.target(), Some(Target::Leader | Target::NextLeader))
         || is_commit && fault.targets.contains(&COORDINATOR)
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{Lesson, LessonStep};
-use crate::lab::incidents::{Class, Role};
+use crate::incidents::{Class, Role};
 
 /// Number of failure classes that the learner can choose from, one per digit key.
 pub(crate) const CLASS_COUNT: usize = 9;

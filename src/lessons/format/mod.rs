@@ -17,7 +17,7 @@ use side_runs::{Compare, Scene};
 
 use super::conditions::predicate::{Predicate, Who};
 use crate::faults::FaultSpec;
-pub use crate::lab::incidents::scenario_reference::ScenarioRef;
+pub use crate::incidents::scenario_reference::ScenarioRef;
 use crate::sim::{FaultId, Span};
 
 /// A lesson. Any text in it may contain placeholders that are filled from the run, such as

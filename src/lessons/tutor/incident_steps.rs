@@ -3,9 +3,10 @@
 
 use super::page_writer::PageWriter;
 use super::{StepState, Tutor};
-use crate::lab::incidents::{Incident, IncidentRun};
+use crate::incidents;
+use crate::incidents::{Incident, IncidentRun};
+use crate::lab::Session;
 use crate::lab::session::service_samples::PERIOD;
-use crate::lab::{Session, incidents};
 use crate::lessons::format::incident_steps::{
     CLASS_COUNT, Choose, Classify, classes, right_answer,
 };

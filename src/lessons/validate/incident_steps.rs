@@ -1,9 +1,9 @@
 //! Validates the lesson steps about a real-world incident (`Classify` and `Choose`).
 
 use super::Validator;
-use crate::lab::incidents;
-use crate::lab::incidents::Incident;
-use crate::lab::incidents::scenario_reference::unknown_name_error;
+use crate::incidents;
+use crate::incidents::Incident;
+use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::format::incident_steps::{Choose, Classify};

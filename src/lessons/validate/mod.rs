@@ -14,9 +14,10 @@ use super::format::text_placeholders::{FIELDS, Piece, RUN, SEEN, SETTINGS, SINCE
 use super::format::{Choice, Explain, Key, Label, Lesson, LessonStep, Move, Question, Task, Watch};
 use crate::faults;
 use crate::faults::FaultSpec;
+use crate::incidents;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::lab::{Problem, Scenario, incidents};
+use crate::lab::{Problem, Scenario};
 use crate::sim::Span;
 
 /// Maximum number of steps in a lesson.

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use super::fault::{Fault, Kind};
 use super::number::CaseNumber;
-use super::story::Story;
+use super::situation::Story;
 use super::{Answer, Case, generator};
 use crate::oncall::diagnosis::{self, Finding, Solution};
 use crate::oncall::evidence::Examination;

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use super::fault::{Fault, Home, Kind};
 use super::number::{CaseNumber, Level};
-use super::story::Story;
+use super::situation::Story;
 use crate::oncall::observe::telemetry::{Deploy, TICK};
 use crate::oncall::system::LARGE_ZONES;
 use crate::oncall::{Node, System};

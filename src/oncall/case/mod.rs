@@ -4,11 +4,11 @@ pub(crate) mod dealer;
 pub(crate) mod fault;
 pub(super) mod generator;
 pub(crate) mod number;
-pub(crate) mod story;
+pub(crate) mod situation;
 
 use self::fault::Kind;
 use self::number::CaseNumber;
-use self::story::Story;
+use self::situation::Story;
 use super::diagnosis::{Finding, Solution};
 use super::evidence::Exclusion;
 use super::mitigation::Plan;

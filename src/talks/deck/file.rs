@@ -12,9 +12,9 @@ use crate::lab::parse::source_map::{
 };
 use crate::lab::scenario::validate::require;
 use crate::lab::{Problem, Report, read_ron};
+use crate::lessons::course::format::{Beat, Choice, Member, Step, Variant, View, first_seed};
+use crate::lessons::course::{Story, markup};
 use crate::lessons::format::ScenarioRef;
-use crate::lessons::story::format::{Beat, Choice, Member, Step, Variant, View, first_seed};
-use crate::lessons::story::{Story, markup};
 use crate::sim::Span;
 use crate::sim::script::directive::Payload;
 use crate::talks::format::Homework;

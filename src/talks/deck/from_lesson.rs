@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::{Deck, Slide};
-use crate::lessons::story::format::{Beat, Member};
-use crate::lessons::story::player::Player;
-use crate::lessons::story::{Story, markup};
+use crate::lessons::course::format::{Beat, Member};
+use crate::lessons::course::player::Player;
+use crate::lessons::course::{Story, markup};
 use crate::sim::Span;
 use crate::sim::script::directive::Payload;
 use crate::talks::from_replay_or_lesson::{caption_step, empty_talk, single_run};

@@ -3,8 +3,8 @@
 use super::{Deck, Slide, Source};
 use crate::lab::assessment::Assessment;
 use crate::lab::{Names, Scenario};
+use crate::lessons::course::script::{ScriptRun, Segment, Subject};
 use crate::lessons::format::ScenarioRef;
-use crate::lessons::story::script::{ScriptRun, Segment, Subject};
 use crate::oracles::display_names;
 use crate::sim::Span;
 use crate::sim::script::{Fate, Pattern, Sentence, directive};

@@ -5,7 +5,7 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::script::idle;
 use crate::lab::{Problem, Scenario};
 use crate::lessons::LessonProgress;
-use crate::lessons::story::player::Player;
+use crate::lessons::course::player::Player;
 use crate::sim::script::directive;
 use crate::talks::Talk;
 

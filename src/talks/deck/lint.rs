@@ -4,9 +4,9 @@ use std::fmt;
 
 use super::names::explained;
 use super::{Deck, IdleLine, Shown};
-use crate::lessons::story::markup::{self, Phrase};
-use crate::lessons::story::picture::{Actor, Picture, Scene};
-use crate::lessons::story::{doubtful, untrue};
+use crate::lessons::course::markup::{self, Phrase};
+use crate::lessons::course::picture::{Actor, Picture, Scene};
+use crate::lessons::course::{doubtful, untrue};
 use crate::talks::{Phase, TalkPosition};
 
 /// A room reads less of a slide than a learner does of a beat.

@@ -22,13 +22,13 @@ pub(super) use self::serialised::is_serialised;
 use super::{Phase, Talk, TalkPosition};
 use crate::lab::Session;
 use crate::lessons::LessonProgress;
+use crate::lessons::course::format::{Member, View};
+use crate::lessons::course::markup::Phrase;
+use crate::lessons::course::picture::Picture;
+use crate::lessons::course::player::Player;
+use crate::lessons::course::script::{ScriptRun, Segment};
+use crate::lessons::course::{self, Story};
 use crate::lessons::meter::Meter;
-use crate::lessons::story::format::{Member, View};
-use crate::lessons::story::markup::Phrase;
-use crate::lessons::story::picture::Picture;
-use crate::lessons::story::player::Player;
-use crate::lessons::story::script::{ScriptRun, Segment};
-use crate::lessons::story::{self, Story};
 use crate::sim::script::directive::{self, Payload};
 
 /// The headline of a question that no slide has led up to.
@@ -243,7 +243,7 @@ impl Talk {
         let deck = if let Some(source) = Payload::Talk.unwrap(carried) {
             file::parse(&self.title, source).ok()?.1
         } else if let Some(source) = Payload::Lesson.unwrap(carried) {
-            from_lesson::deck(story::read(&self.title, source).ok()?)
+            from_lesson::deck(course::read(&self.title, source).ok()?)
         } else {
             directive::unwrap(carried)?;
             from_script::deck(run.scenario(), run.seed)

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use super::Deck;
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::lessons::story::markup::Phrase;
-use crate::lessons::story::unfounded;
-use crate::lessons::story::usage::Usage;
+use crate::lessons::course::markup::Phrase;
+use crate::lessons::course::unfounded;
+use crate::lessons::course::usage::Usage;
 use crate::talks::TalkPosition;
 
 /// Puts a problem into one sentence, with the valid names.

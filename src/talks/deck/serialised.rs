@@ -1,8 +1,8 @@
 //! Recognises a talk of slides that a program has serialised, directive and all.
 
 use super::{of_script, of_story, read};
+use crate::lessons::course;
 use crate::lessons::format::ScenarioRef;
-use crate::lessons::story;
 use crate::sim::script::directive::{self, Payload};
 use crate::talks::Talk;
 
@@ -14,7 +14,7 @@ pub(in crate::talks) fn is_serialised(talk: &Talk) -> bool {
         if let Some(source) = Payload::Talk.unwrap(carried) {
             read(&talk.title, source).ok()
         } else if let Some(source) = Payload::Lesson.unwrap(carried) {
-            Some(of_story(&story::read(&talk.title, source).ok()?, source))
+            Some(of_story(&course::read(&talk.title, source).ok()?, source))
         } else {
             directive::unwrap(carried)?;
             run.scenario().check().ok()?;

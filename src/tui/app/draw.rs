@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::small_window::Notice;
 use super::state::{Overlay, State};
-use crate::lessons::story::markup::Phrase;
+use crate::lessons::course::markup::Phrase;
 use crate::talks::audience_votes;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
@@ -37,7 +37,7 @@ use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::{Row, clip, count};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 use crate::tui::widgets::{key_row, menu, spans};
-use crate::tui::{boards, home, incident, lesson, overview, slide, views};
+use crate::tui::{boards, exercise, home, incident, overview, slide, views};
 
 /// The status message gets two rows instead of one if the screen is narrower than `.0` columns and
 /// at least `.1` rows tall.
@@ -108,7 +108,7 @@ fn draw_front(
         }
         Front::Explanation(lab) => explanation::draw(context, lab, area, buf, drawn),
         Front::Exercise(lab, lesson) => {
-            _ = lesson::screen::draw(context, lab, lesson, area, buf, drawn);
+            _ = exercise::screen::draw(context, lab, lesson, area, buf, drawn);
         }
         Front::Manual(lab) => manual::draw(context, lab, area, buf, drawn),
         Front::Slide(..) if slide::shown(context).is_some() => {

@@ -9,12 +9,12 @@ use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::lint::visit_pages::visit_all_pages;
 use crate::lessons::{Tutor, read_lesson};
 use crate::tui::app::state::State;
+use crate::tui::course;
+use crate::tui::exercise::screen;
+use crate::tui::exercise::screen::Fit;
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lesson::screen;
-use crate::tui::lesson::screen::Fit;
 use crate::tui::screen_context::startup_options::{Options, Start};
-use crate::tui::story;
 use crate::tui::views::view_inputs::Drawn;
 
 const SCREEN_SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
@@ -29,7 +29,7 @@ pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
     };
     if let Some(story) = lesson.story() {
         let warnings =
-            story::unknown_names(&story).into_iter().chain(story::check(story, &state.context()));
+            course::unknown_names(&story).into_iter().chain(course::check(story, &state.context()));
         return (Vec::new(), warnings.map(|it| it.warning(name, text)).collect());
     }
     let mut problems: Vec<Problem> = Vec::new();

@@ -8,7 +8,7 @@ use super::small_window::Notice;
 use super::state::State;
 use super::{draw, talk_rehearsal};
 use crate::causes::attribution::EXPORT_EVENTS_MAX;
-use crate::lab::incidents::reading_us;
+use crate::incidents::reading_us;
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::{Instant, Span};
 use crate::talks::{Phase, Talk, TalkPosition};

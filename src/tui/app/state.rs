@@ -51,7 +51,7 @@ pub enum Overlay {
     /// A full-screen page, such as the taxonomy or the tolerance table.
     Board(Board),
     /// The glossary.
-    Glossary(crate::tui::lesson::GlossaryOverlay),
+    Glossary(crate::tui::exercise::GlossaryOverlay),
 }
 
 /// A temporary one-line message that confirms an action or explains why it failed.

@@ -12,7 +12,7 @@ use super::state::State;
 use super::{controllers, draw};
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_talk_rehearsal::*;
-use crate::lessons::story::usage::Usage;
+use crate::lessons::course::usage::Usage;
 use crate::sim::rng::mix;
 use crate::talks::deck::Surprise;
 use crate::talks::{Phase, Talk, TalkPosition, TalkStep};

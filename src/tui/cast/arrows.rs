@@ -1,7 +1,7 @@
 //! The messages of the latest moves, as the arrows of a stage.
 
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
-use crate::lessons::story::picture::{Row, Scene, Trouble};
+use crate::lessons::course::picture::{Row, Scene, Trouble};
 use crate::tui::widgets::stage::{Fate, Ink, LIE_MARK, Loss, Packet};
 use crate::tui::widgets::theme::StyleRole;
 

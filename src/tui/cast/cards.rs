@@ -3,7 +3,7 @@
 use ratatui::layout::{Constraint, Rect, Size};
 
 use super::{Painter, arrows, drawn_value, value_width, width, zones};
-use crate::lessons::story::picture::{Actor, Line, Mark, Scene, state_word};
+use crate::lessons::course::picture::{Actor, Line, Mark, Scene, state_word};
 use crate::sim::ProcessState;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::spans;

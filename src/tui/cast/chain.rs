@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 
 use super::{Painter, STAGE_INKS, width};
-use crate::lessons::story::picture::{STAGES, Scene};
+use crate::lessons::course::picture::{STAGES, Scene};
 use crate::tui::widgets::theme::StyleRole;
 
 const PENDING: &str = "none yet";

@@ -5,8 +5,8 @@ use ratatui::layout::Rect;
 
 use super::{Painter, STAGE_INKS, width};
 use crate::lab::text::durations;
-use crate::lessons::story::heartbeats::Timeline;
-use crate::lessons::story::picture::state_word;
+use crate::lessons::course::heartbeats::Timeline;
+use crate::lessons::course::picture::state_word;
 use crate::sim::{Instant, ProcessState, Span};
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::theme::StyleRole;

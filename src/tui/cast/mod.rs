@@ -17,8 +17,8 @@ use unicode_width::UnicodeWidthStr;
 pub(crate) use pointer::Anchors;
 
 use crate::lab::session::diagram::Cell;
-use crate::lessons::story::format::View;
-use crate::lessons::story::picture::{Chart, Line, Picture, Scene};
+use crate::lessons::course::format::View;
+use crate::lessons::course::picture::{Chart, Line, Picture, Scene};
 use crate::tui::overview::cluster::diagram::{curve, table as protocol_table};
 use crate::tui::overview::rate_chart;
 use crate::tui::widgets::canvas::Canvas;

@@ -3,7 +3,7 @@
 use ratatui::layout::{Constraint, Margin, Rect};
 
 use super::{Painter, width};
-use crate::lessons::story::format::Model;
+use crate::lessons::course::format::Model;
 use crate::tui::widgets::canvas::BorderStyle;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::theme::StyleRole;

@@ -1,6 +1,6 @@
 //! Times the frames of a motion. A time is in microseconds since the motion's sentence appeared.
 
-use crate::lessons::story::picture::Picture;
+use crate::lessons::course::picture::Picture;
 
 /// The time to read the start of a sentence before its motion begins.
 pub(crate) const LEAD_US: u64 = 1_200_000;

@@ -5,8 +5,8 @@ use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 
 use super::STAGE_INKS;
-use crate::lessons::story::claim::Claim;
-use crate::lessons::story::picture::{GAUGE, Picture, STAGES, Scene};
+use crate::lessons::course::claim::Claim;
+use crate::lessons::course::picture::{GAUGE, Picture, STAGES, Scene};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

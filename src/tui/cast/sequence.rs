@@ -8,7 +8,7 @@ use super::{Painter, STAGE_INKS, arrows, width};
 use crate::lab::text::durations;
 use crate::lab::trace_queries::exchanges::{self, What};
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
-use crate::lessons::story::picture::{self, Scene};
+use crate::lessons::course::picture::{self, Scene};
 use crate::tui::views::{lifelines, message_chart};
 use crate::tui::widgets::sequence::order::Entry;
 use crate::tui::widgets::sequence::{

@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 
 use super::{INDENT, Painter, value_width, width};
-use crate::lessons::story::picture::{Actor, Line, Scene, state_word};
+use crate::lessons::course::picture::{Actor, Line, Scene, state_word};
 use crate::sim::ProcessState;
 use crate::tui::widgets::theme::StyleRole;
 

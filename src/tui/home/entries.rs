@@ -1,13 +1,13 @@
 //! The entries of the home screen and of its lists.
 
 use super::{Choice, all_choices, file_stem};
-use crate::lab::incidents;
+use crate::incidents;
 use crate::lab::parse::name_lookup;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
 use crate::lab::text::typography::capitalised;
-use crate::lab::tour::Tour;
 use crate::lessons::{COURSE, EXAM, GUIDED_CASE, LESSONS, TASKS, glossary, short_path};
+use crate::narration::lab_experiments::Tour;
 use crate::sim::collections::Sort;
 use crate::talks::TALKS;
 use crate::tui::input::action::Action;

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, tone_style};
-use crate::lab::incidents::{IncidentRun, Indicator};
+use crate::incidents::{IncidentRun, Indicator};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::paragraphs::split_top;

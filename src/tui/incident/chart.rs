@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
-use crate::lab::incidents::{IncidentRun, Indicator, Test, Tone};
+use crate::incidents::{IncidentRun, Indicator, Test, Tone};
 use crate::lab::text::typography::bar;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, glyph};

@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::role_style;
 use super::screen_layout::section_heading;
-use crate::lab::incidents::{Incident, IncidentRun, Role, Step};
+use crate::incidents::{Incident, IncidentRun, Role, Step};
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};

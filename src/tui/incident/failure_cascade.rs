@@ -5,7 +5,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
 use super::user_faults::UserFault;
-use crate::lab::incidents::{Role, Step};
+use crate::incidents::{Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::sim::collections::Sort;
 use crate::tui::widgets::scroll::Viewport;

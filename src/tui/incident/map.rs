@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::system_diagram::SystemDiagram;
-use crate::lab::incidents::{Element, Fate, IncidentRun, TRIP_US};
+use crate::incidents::{Element, Fate, IncidentRun, TRIP_US};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::theme::{StyleRole, Theme};

@@ -9,7 +9,7 @@ use ratatui::layout::{Margin, Rect};
 use super::map::Map;
 use super::user_faults::{self, UserFault};
 use super::{banner, chart, failure_cascade, story_page, system_diagram, text_pages};
-use crate::lab::incidents::{Incident, IncidentRun, Tone};
+use crate::incidents::{Incident, IncidentRun, Tone};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::tui::input::command::{PAGES, UP_DOWN};
 use crate::tui::widgets::canvas::Canvas;

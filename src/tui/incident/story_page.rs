@@ -9,7 +9,7 @@ use super::failure_cascade::role_style;
 use super::map::Map;
 use super::screen_layout::View;
 use super::{chart, classes, text_pages};
-use crate::lab::incidents::{IncidentRun, Line, Step};
+use crate::incidents::{IncidentRun, Line, Step};
 use crate::tui::lab::incident_player::Page;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::draw_rows;

@@ -12,7 +12,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::tone_style;
 use super::user_faults::UserFault;
-use crate::lab::incidents::{Case, Element, IncidentRun, Tone};
+use crate::incidents::{Case, Element, IncidentRun, Tone};
 use crate::tui::widgets::cells;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::draw_rows;

@@ -6,7 +6,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::{details, role_style};
 use super::screen_layout::{View, section_heading};
-use crate::lab::incidents::{Class, Step};
+use crate::incidents::{Class, Step};
 
 use crate::sim::event_and_timer_text::join_with_and;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};

@@ -7,10 +7,10 @@
 use super::clock::{STEPS_PER_SLICE, Stride};
 use super::{Lab, Pacing, course_task};
 use crate::lab::Seek;
-use crate::lab::walkthrough::VERDICT_PERIOD;
 use crate::lessons::Predicate;
-use crate::lessons::story::picture::Picture;
+use crate::lessons::course::picture::Picture;
 use crate::lessons::tutor::lookahead::{Lookahead, Outlook};
+use crate::narration::walkthrough::VERDICT_PERIOD;
 use crate::sim::{Instant, Span};
 use crate::tui::cast::motion;
 use crate::tui::overview::focus::Narration;

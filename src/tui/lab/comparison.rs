@@ -4,16 +4,16 @@ use super::Lab;
 use super::comparison_run::ComparisonView;
 use crate::causes::RunVariant;
 use crate::lab::assessment::Assessment;
-use crate::lab::following::Topic;
 use crate::lab::scenario::overrides;
-use crate::lab::subject::Subject;
 use crate::lab::text::fault_descriptions::lasts;
-use crate::lab::tour::Comparison;
-use crate::lab::walkthrough::{
-    Fact, Link, Measure, Moment, Occasion, Outcome, VERDICT_PERIOD, Verdict, Walkthrough,
-};
 use crate::lab::what_if::dial::Dial;
 use crate::lab::{Change, ComparisonRun, Fault, Seek, Session};
+use crate::narration::lab_experiments::Comparison;
+use crate::narration::shots::Topic;
+use crate::narration::subject::Subject;
+use crate::narration::walkthrough::{
+    Fact, Link, Measure, Moment, Occasion, Outcome, VERDICT_PERIOD, Verdict, Walkthrough,
+};
 use crate::oracles::Finding;
 use crate::sim::Instant;
 use crate::tui::overview::contrast::{Contrast, Shift, Side, results};

@@ -10,9 +10,9 @@ use super::lesson_controller::LessonController;
 use crate::faults::{self, FaultSpec, Variant};
 use crate::lab::Session;
 use crate::lab::assessment::properties;
+use crate::lessons::course::picture::Picture;
+use crate::lessons::course::{self, Story, film};
 use crate::lessons::format::{LessonStep, Move, Task};
-use crate::lessons::story::picture::Picture;
-use crate::lessons::story::{self, Story, film};
 use crate::lessons::{self, GUIDED_CASE, LESSONS, Predicate, TASKS};
 use crate::oncall::Class;
 use crate::oncall::course::classes_taught;
@@ -42,7 +42,7 @@ fn solution_faults(task: &Task) -> Vec<&FaultSpec> {
 /// Returns the frames of the first task's run since `start`, in the picture of the first lesson.
 pub(super) fn first_frames(session: &Session, start: Instant) -> Vec<Picture> {
     static LESSON: LazyLock<Option<Story>> =
-        LazyLock::new(|| story::read(LESSONS[0].0, LESSONS[0].1).ok());
+        LazyLock::new(|| course::read(LESSONS[0].0, LESSONS[0].1).ok());
     let Some(lesson) = &*LESSON else { return Vec::new() };
     let mut step = lesson.steps[0].clone();
     for (link, condition) in step.chain[1..].iter_mut().zip(FIRST_CHAIN) {

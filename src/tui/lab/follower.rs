@@ -9,7 +9,7 @@
 use super::Lab;
 use super::auto_speed::RecommendedSpeed;
 use crate::lab::FaultStatus;
-use crate::lab::following::{
+use crate::narration::shots::{
     Brief, Forecast, HOP_US, Interest, SPREAD_SLOWDOWN, Shot, Topic, Turn,
 };
 use crate::oracles::Subject;

@@ -1,8 +1,8 @@
 //! Turns the run of a slide into one like any other in the lab.
 
 use super::Lab;
-use crate::lab::tour::Tour;
 use crate::lab::{RunCommand, Session};
+use crate::narration::lab_experiments::Tour;
 use crate::sim::script::Sentence;
 use crate::sim::{ProcessState, Role};
 

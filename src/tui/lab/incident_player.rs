@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::lab::incidents::{Incident, IncidentRun, Playhead, Rerun, TRIP_US, failing_part};
+use crate::incidents::{Incident, IncidentRun, Playhead, Rerun, TRIP_US, failing_part};
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Scenario, Seek, Session};
 use crate::sim::{Address, Instant};

@@ -13,13 +13,13 @@ mod comparison;
 pub(crate) mod comparison_menu;
 pub mod comparison_run;
 mod course_task;
-mod experiments;
 pub(crate) mod explained;
 mod fault_targeting;
 mod follower;
 mod from_slide;
 pub(crate) mod incident_player;
 mod inject_heal_seek;
+mod lab_experiments;
 mod latent_fault;
 pub mod lesson_controller;
 pub(crate) mod lesson_ending;
@@ -44,10 +44,10 @@ use std::mem::discriminant;
 
 use choose_overview::Viewpoint;
 use comparison_run::ComparisonView;
-pub(super) use experiments::NO_TOUR;
 use follower::Follower;
 pub use inject_heal_seek::PlaybackBounds;
 pub(super) use inject_heal_seek::new_branch_message;
+pub(super) use lab_experiments::NO_TOUR;
 use playback_speed::PlaybackSpeed;
 use remedy_search::RemedySearch;
 use status_line::StatusLine;
@@ -59,10 +59,11 @@ use super::views::view_inputs::{GLOW, Pane, Selection};
 use crate::causes::attribution::Attribution;
 use crate::causes::{CauseAnalysis, Chain};
 use crate::faults;
+use crate::incidents;
+use crate::incidents::Incident;
 use crate::lab::assessment::Assessment;
-use crate::lab::incidents::Incident;
-use crate::lab::subject::Subject;
-use crate::lab::{Fault, FaultStatus, Kind, Origin, RUN_MAX, Session, incidents};
+use crate::lab::{Fault, FaultStatus, Kind, Origin, RUN_MAX, Session};
+use crate::narration::subject::Subject;
 use crate::oracles::Severity;
 use crate::oracles::{Finding, Signal};
 use crate::sim::{Address, EventId, Instant, Span, WorldSnapshot};
@@ -158,7 +159,7 @@ pub struct Lab {
     first_unlogged: EventId,
     pub(super) why: Explanations,
     pacing: Pacing,
-    tour_progress: experiments::TourProgress,
+    tour_progress: lab_experiments::TourProgress,
     trigger_search: latent_fault::TriggerSearch,
     /// The time that a jump into the future has yet to reach.
     pub(super) jump: Option<Instant>,
@@ -212,7 +213,7 @@ impl Lab {
             first_unlogged: session.next_record(),
             why: Explanations::default(),
             pacing: Pacing::default(),
-            tour_progress: experiments::TourProgress::default(),
+            tour_progress: lab_experiments::TourProgress::default(),
             trigger_search: latent_fault::TriggerSearch::default(),
             jump: None,
             limits: RecordingLimits { attribution_events: u64::MAX, horizon: None, end: None },

@@ -6,10 +6,10 @@
 use super::Lab;
 use super::follower::READING_US;
 use crate::causes::attribution::{Blame, Blames};
-use crate::lab::following::{Forecast, Shot};
 use crate::lab::text::fault_descriptions::lasts;
-use crate::lab::tour::Tour;
-use crate::lab::walkthrough::{Occasion, Walkthrough};
+use crate::narration::lab_experiments::Tour;
+use crate::narration::shots::{Forecast, Shot};
+use crate::narration::walkthrough::{Occasion, Walkthrough};
 use crate::sim::script::directive::Cue;
 use crate::sim::{FaultId, Instant, Span};
 use crate::tui::overview::focus::{Narration, Stage};

@@ -2,10 +2,10 @@
 
 use super::Lab;
 use super::incident_player::SeekTarget;
-use crate::lab::walkthrough::VERDICT_PERIOD;
 use crate::lab::what_if::dial::{Dial, Direction};
 use crate::lab::what_if::numbers;
 use crate::lab::what_if::settings::Settings;
+use crate::narration::walkthrough::VERDICT_PERIOD;
 use crate::sim::Instant;
 
 impl Lab {

@@ -1,15 +1,15 @@
 //! The steps of a walkthrough once more, within the chain of fault, error and failure.
 
 use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind, properties};
-use crate::lab::following::Topic;
-use crate::lab::subject::Subject;
-use crate::lab::text::narration::as_sentence;
+use crate::lab::text::node_steps::as_sentence;
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{fault_descriptions, statements};
-use crate::lab::walkthrough::{
+use crate::lab::{FaultStatus, Names, Seek, Session};
+use crate::narration::shots::Topic;
+use crate::narration::subject::Subject;
+use crate::narration::walkthrough::{
     Containment, Fact, Link, Moment, Outcome, Verdict, Walkthrough, wording,
 };
-use crate::lab::{FaultStatus, Names, Seek, Session};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Severity};
 use crate::sim::{FaultId, Instant};

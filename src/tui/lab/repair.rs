@@ -2,7 +2,7 @@
 
 use super::Lab;
 use super::incident_player::{IncidentPlayer, SeekTarget, sample_at};
-use crate::lab::incidents::{Incident, IncidentRun, Obstacle, Repair};
+use crate::incidents::{Incident, IncidentRun, Obstacle, Repair};
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{FaultStatus, Origin, Scenario, Session};
 use crate::sim::event_and_timer_text::join_with_and;

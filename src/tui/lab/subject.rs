@@ -3,9 +3,9 @@
 use super::Lab;
 use crate::causes::attribution::Blame;
 use crate::lab::assessment::Assessment;
-use crate::lab::following::Topic;
-use crate::lab::subject::Subject;
-use crate::lab::walkthrough::Citation;
+use crate::narration::shots::Topic;
+use crate::narration::subject::Subject;
+use crate::narration::walkthrough::Citation;
 use crate::oracles::Finding;
 use crate::sim::EventId;
 

@@ -11,7 +11,7 @@ use super::follower::{Limits, READING_US};
 use super::playback_speed::TICK_MAX_US;
 use crate::lab::MilestoneEvent;
 use crate::lab::assessment::{Assessment, State};
-use crate::lab::walkthrough::{CATCH_UP, SLOW_VERDICT_PERIOD, VERDICT_PERIOD};
+use crate::narration::walkthrough::{CATCH_UP, SLOW_VERDICT_PERIOD, VERDICT_PERIOD};
 use crate::sim::{EventId, EventKind, Input, Instant, Span};
 use crate::tui::overview::cluster::playback::CROSSING_US;
 use crate::tui::overview::focus::Narration;

@@ -17,7 +17,7 @@ use ratatui::layout::{
 pub(super) use self::caption::caption;
 use crate::lab::Names;
 use crate::lab::session::diagram::Diagram;
-use crate::lab::text::narration::as_sentence;
+use crate::lab::text::node_steps::as_sentence;
 use crate::lab::text::statements;
 use crate::lab::text::values::ValueNames;
 use crate::oracles::display_names;

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{charts, dashboard, node_table, text};
-use crate::lessons::story::format::{Member, Panel};
+use crate::lessons::course::format::{Member, Panel};
 use crate::oncall::Node;
 use crate::oncall::case::dealer::Dealer;
 use crate::oncall::case::number::CaseNumber;

@@ -195,7 +195,7 @@ fn the_debrief_leads_to_the_lab_the_lesson_and_another_case() {
     "9\n".chars().for_each(|key| press(&mut state, key));
     assert!(screen(&mut state, (80, 24)).contains("of your last 2 right"));
     press(&mut state, 'L');
-    assert!(state.app().top_as::<crate::tui::story::LessonScreen>().is_some());
+    assert!(state.app().top_as::<crate::tui::course::LessonScreen>().is_some());
     press(&mut state, '\x1b');
     assert!(screen(&mut state, (80, 24)).contains("debrief"));
 }

@@ -12,7 +12,7 @@ use ratatui::widgets::{Block, BorderType, Widget};
 use unicode_width::UnicodeWidthStr;
 
 use crate::faults::{Class, TargetKind, Variant};
-use crate::lab::walkthrough::{Maxim, wording};
+use crate::narration::walkthrough::{Maxim, wording};
 use crate::sim::Address;
 use crate::sim::collections::SmallMap;
 use crate::tui::input::action;

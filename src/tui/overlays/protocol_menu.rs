@@ -5,8 +5,8 @@ use ratatui::layout::Rect;
 
 use crate::faults::{self, Variant};
 use crate::lab::scenario::builtin;
-use crate::lab::tour::Tour;
 use crate::lab::{FaultStatus, Session, read_scenario};
+use crate::narration::lab_experiments::Tour;
 use crate::sim::Instant;
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
 use crate::tui::lab::Lab;

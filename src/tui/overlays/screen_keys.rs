@@ -6,7 +6,7 @@ use crate::tui::screen_context::Context;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
 use crate::tui::widgets::styled_row::capitalised;
-use crate::tui::{home, lesson};
+use crate::tui::{exercise, home};
 
 pub(super) struct HelpItem {
     pub keys: String,
@@ -64,7 +64,7 @@ pub(super) fn of(context: &Context<'_>) -> Vec<HelpSection> {
         Front::Exercise(lab, lesson) => {
             let inject = Offer::new(&CLASSES, "inject", "Injects a fault of that failure class.");
             let mut own = section(OWN, lesson.locked().is_none().then_some(inject).as_slice());
-            let (needed, optional) = lesson::screen::step_key_hints(context, lab, lesson);
+            let (needed, optional) = exercise::screen::step_key_hints(context, lab, lesson);
             let item = |(keys, label): (String, String)| HelpItem {
                 says: format!("{}.", capitalised(&label)),
                 keys,

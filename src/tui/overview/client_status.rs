@@ -6,9 +6,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
+use crate::incidents::builtin_summaries::Incident;
+use crate::lab::MilestoneEvent;
 use crate::lab::session::request_log::Status;
 use crate::lab::text::fault_descriptions::names;
-use crate::lab::{Incident, MilestoneEvent};
 use crate::oracles::Operation;
 use crate::sim::EventId;
 use crate::sim::collections::Sort;

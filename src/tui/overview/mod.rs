@@ -49,7 +49,8 @@ use super::widgets::theme::StyleRole;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_overview::*;
 use crate::faults::Target;
-use crate::lab::{Fault, FaultStatus, Incident};
+use crate::incidents::builtin_summaries::Incident;
+use crate::lab::{Fault, FaultStatus};
 use crate::sim::{Address, EventId};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::widgets::cells;

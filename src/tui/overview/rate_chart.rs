@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 
 use crate::lab::text::typography::bar_cell;
-use crate::lessons::story::picture::Chart;
+use crate::lessons::course::picture::Chart;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

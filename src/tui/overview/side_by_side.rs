@@ -16,9 +16,10 @@ use super::{
     Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_notice,
     draw_topology,
 };
+use crate::incidents::builtin_summaries::Incident;
 use crate::lab::text::fault_descriptions;
 use crate::lab::text::trace_record::{Tense, sentence};
-use crate::lab::{ComparisonRun, Incident, Names, Session};
+use crate::lab::{ComparisonRun, Names, Session};
 use crate::sim::Instant;
 use crate::sim::{EventId, Span};
 use crate::tui::views::sequence_diagram;

@@ -2,7 +2,7 @@
 
 use ratatui::layout::Rect;
 
-use crate::lessons::story::format::Panel;
+use crate::lessons::course::format::Panel;
 use crate::oncall::Class;
 use crate::oncall::case::Case;
 use crate::oncall::case::dealer::Dealer;

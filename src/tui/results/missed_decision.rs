@@ -5,9 +5,9 @@ use ratatui::layout::Rect;
 use crate::lessons::EXAM;
 use crate::lessons::page_content::Block;
 use crate::lessons::tutor::marked_exam::MarkedQuestion;
+use crate::tui::exercise;
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lesson;
 use crate::tui::screen_context::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
@@ -40,7 +40,7 @@ impl MissedDecision {
     pub fn draw(&self, context: &Context<'_>, area: Rect, canvas: &mut Canvas<'_>) {
         if let Some(lesson) = &self.lab.guide {
             let drawn = &mut Drawn::default();
-            lesson::screen::draw_step(context, &self.lab, lesson, area, canvas, drawn);
+            exercise::screen::draw_step(context, &self.lab, lesson, area, canvas, drawn);
         }
     }
 

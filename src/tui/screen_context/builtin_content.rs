@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 
 use super::startup_options::{EntryKind, HomeEntry, Start};
+use crate::incidents;
 use crate::lab::parse::name_lookup;
 use crate::lab::replay::{ReplayError, token};
 use crate::lab::run_source::SEED;
 use crate::lab::scenario::builtin;
 use crate::lab::text::typography::capitalised;
-use crate::lab::{Reopened, Replay, RunSource, incidents, read_scenario, write_ron};
+use crate::lab::{Reopened, Replay, RunSource, read_scenario, write_ron};
 use crate::lessons::glossary::See;
 use crate::lessons::short_path::{self, Stop};
 use crate::lessons::{LESSONS, LessonProgress};

@@ -55,7 +55,7 @@ pub enum Start {
     #[doc(hidden)]
     Incident {
         /// The incident definition that determines how the run is displayed.
-        incident: &'static crate::lab::incidents::Incident,
+        incident: &'static crate::incidents::Incident,
         /// The run that the incident view displays.
         run: Box<Start>,
     },

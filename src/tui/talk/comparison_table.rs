@@ -1,8 +1,10 @@
 //! A table that compares the outcomes of several runs, one row each.
 
+use crate::incidents;
+use crate::incidents::IncidentRun;
+use crate::incidents::builtin_summaries::Incident;
+use crate::lab::Session;
 use crate::lab::assessment::State;
-use crate::lab::incidents::IncidentRun;
-use crate::lab::{Incident, Session, incidents};
 use crate::sim::Instant;
 use crate::sim::event_and_timer_text::format_thousands;
 use crate::tui::overview::headline::Headline;

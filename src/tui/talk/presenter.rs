@@ -14,9 +14,10 @@ use super::comparison_table::table;
 use super::variant_runs::VariantRuns;
 #[doc(hidden)]
 pub use crate::compat::types::tui_talk_presenter::*;
-use crate::lab::incidents::TRIP_US;
-use crate::lab::{Fault, FaultStatus, Incident, Origin, Session};
-use crate::lessons::story::format::Member;
+use crate::incidents::TRIP_US;
+use crate::incidents::builtin_summaries::Incident;
+use crate::lab::{Fault, FaultStatus, Origin, Session};
+use crate::lessons::course::format::Member;
 use crate::sim::ProcessState;
 use crate::sim::collections::SmallMap;
 use crate::talks::deck::{Deck, Shown};

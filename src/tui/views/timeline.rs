@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use super::MILESTONES_READ_MAX;
 use super::time_axis::Axis;
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use crate::lab::text::narration::narrate;
+use crate::lab::text::node_steps::narrate;
 use crate::lab::trace_queries::key_events;
 use crate::lab::{Kind, Session};
 use crate::oracles::finding::format_exact;

@@ -2,7 +2,7 @@
 //!
 //! Each text comes in several lengths, longest first, so that a view can choose one that fits.
 
-use crate::lab::Incident;
+use crate::incidents::builtin_summaries::Incident;
 use crate::lab::assessment::{
     AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Noticed,
     Outage, Requests, Sign, properties,

@@ -1,7 +1,8 @@
 //! The last page of a lesson: the score, what to revisit, and the terms that it taught.
 
 use super::PageWriter;
-use crate::lab::{Session, incidents};
+use crate::incidents;
+use crate::lab::Session;
 use crate::lessons::format::LessonStep;
 use crate::lessons::page_content::Block;
 use crate::lessons::tutor::{Score, Tutor};

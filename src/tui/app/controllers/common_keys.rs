@@ -3,12 +3,12 @@
 use super::{drive_lesson, navigate_talk, open_explanation, open_home_selection, what_if};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::boards::Board;
+use crate::tui::exercise::GlossaryOverlay;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overview::Picture;
 use crate::tui::screen_context::OpenScreen;
 use crate::tui::screen_context::front::Front;

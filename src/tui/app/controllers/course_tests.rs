@@ -8,13 +8,13 @@ use ratatui::layout::Rect;
 use crate::lessons::tutor::Score;
 use crate::lessons::{COURSE, EXAM, Input, LESSONS, LessonProgress, Tutor, find};
 use crate::oncall::course::{classes_taught, exam_case};
+use crate::tui::course::LessonScreen;
 use crate::tui::design::Designer;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::oncall::OnCall;
 use crate::tui::results::ExamResult;
-use crate::tui::story::LessonScreen;
 use crate::tui::{Options, Start, State, app};
 
 pub(super) fn begin(name: &str) -> State {

@@ -4,26 +4,26 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::lab::Session;
+use crate::lessons::course::player::Player;
 use crate::lessons::setback::Setback;
-use crate::lessons::story::player::Player;
 use crate::lessons::{Exercise, Input, Lesson, LessonProgress, Tutor};
 use crate::tui::app::controllers;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::background::Background;
+use crate::tui::course::LessonScreen;
+use crate::tui::exercise::GlossaryOverlay;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope, UP_DOWN};
 use crate::tui::input::{Code, Key};
 use crate::tui::lab::Lab;
 use crate::tui::lab::attempt::{Attempt, Phase};
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lesson::GlossaryOverlay;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::builtin_content;
-use crate::tui::story::LessonScreen;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::scroll;
 use crate::tui::widgets::scroll::PAGE_ROWS;
-use crate::tui::{home, lesson};
+use crate::tui::{exercise, home};
 use crate::{design, lessons};
 
 const STOPPED: &str = "Stopped. Your place in the lesson is saved.";
@@ -125,7 +125,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let Some(lab) = state.shown_lab() else { return false };
     let Some(lesson) = &lab.guide else { return false };
-    let count = lesson::blocks::open_choices(&lesson.page.blocks).len();
+    let count = exercise::blocks::open_choices(&lesson.page.blocks).len();
     match command {
         Command::OPEN if let Some(index) = lesson.selected => choose(state, index),
         _ if let Some(input) = lesson.input_for(command) => step(state, input),
@@ -190,7 +190,7 @@ pub(crate) fn hidden_rows(state: &State) -> usize {
     let Some(lesson) = lab.leading_lesson() else { return 0 };
     let context = state.context();
     let mut buf = Buffer::empty(Rect::new(0, 0, context.size.0, context.size.1));
-    lesson::screen::draw(&context, lab, lesson, buf.area, &mut buf, &mut Drawn::default())
+    exercise::screen::draw(&context, lab, lesson, buf.area, &mut buf, &mut Drawn::default())
         .hidden_rows
 }
 

@@ -4,12 +4,12 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use super::course_tests::{begin, guide, screen_of};
-use crate::lessons::story::format::Beat;
-use crate::lessons::story::player::Player;
+use crate::lessons::course::format::Beat;
+use crate::lessons::course::player::Player;
 use crate::lessons::{COURSE, EXAM, GUIDED_CASE, LESSONS, LessonProgress, TASKS};
 use crate::tui::app::tests::tasks::SOLUTIONS;
+use crate::tui::course::LessonScreen;
 use crate::tui::input::Code;
-use crate::tui::story::LessonScreen;
 use crate::tui::{Options, Start, State, app};
 
 thread_local! {

@@ -4,7 +4,7 @@ use super::drive_lesson;
 use crate::lessons::short_path::{FIRST_LESSON, LAST_LESSON, PROGRESS_NAME, Stop};
 use crate::tui::app::state::State;
 use crate::tui::boards::taxonomy::ClassTour;
-use crate::tui::story::LessonScreen;
+use crate::tui::course::LessonScreen;
 
 /// Goes to where the learner has left the path. One that is finished starts again.
 pub(super) fn resume(state: &mut State) {

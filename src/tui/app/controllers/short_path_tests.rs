@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::course_tests::{guide, screen_of};
 use super::learner::{TODAY, assert_shows, press, saved, screen, start};
 use crate::experiments::tolerance;
-use crate::lessons::story::format::{Beat, Choice};
+use crate::lessons::course::format::{Beat, Choice};
 use crate::lessons::{GUIDED_CASE, LESSONS};
 use crate::oncall::case::number::Level;
 use crate::oncall::{Class, System};
+use crate::tui::course::LessonScreen;
 use crate::tui::oncall::OnCall;
-use crate::tui::story::LessonScreen;
 use crate::tui::{Start, State, app};
 
 fn lesson(state: &State) -> &LessonScreen {

@@ -2,7 +2,7 @@
 
 use super::{navigate_talk, open_explanation, palette_keys};
 use crate::causes::RunVariant;
-use crate::lab::incidents::Obstacle;
+use crate::incidents::Obstacle;
 use crate::lab::what_if::dial::{Dial, Direction};
 use crate::lab::what_if::settings::Settings;
 use crate::tui::app::state::{Overlay, State};

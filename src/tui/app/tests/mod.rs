@@ -14,12 +14,12 @@ mod moments;
 mod routes;
 mod stage;
 mod stopping;
-mod stories;
 mod subjects;
 mod task_pictures;
 pub(super) mod tasks;
 mod tour_tests;
 mod waiting;
+mod walkthroughs;
 mod witness;
 
 use std::collections::BTreeMap;
@@ -183,7 +183,7 @@ impl<'a> Run<'a> {
         let [mut on_overview, mut on_details] = [(); 2].map(|()| Contradictions::default());
         claims::check(&run, &self.witness, &mut on_overview);
         overview.check_overview(&run, &self.witness, &mut on_overview);
-        // A walkthrough has words of its own, which `stories` holds to its verdict.
+        // A walkthrough has words of its own, which `walkthroughs` holds to its verdict.
         if matches!(stage, None | Some(Stage::Waiting)) {
             overview.check_headline(&run, &mut on_overview);
         }

@@ -7,9 +7,9 @@ use ratatui::layout::Rect;
 
 use crate::lessons::meter::Meter;
 use crate::lessons::{LESSONS, TASKS};
+use crate::tui::course::LessonScreen;
 use crate::tui::input::Code;
 use crate::tui::screen_context::builtin_content;
-use crate::tui::story::LessonScreen;
 use crate::tui::{Options, Start, State, app};
 
 fn open(start: Start, options: Options) -> (State, Meter) {

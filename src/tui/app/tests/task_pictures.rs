@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use crate::lab::Session;
 use crate::lab::text::message_label::value_read;
-use crate::lab::walkthrough::Fact;
+use crate::narration::walkthrough::Fact;
 use crate::oracles::errors::stale_write;
 use crate::oracles::failures::{durable, linearizable};
 use crate::oracles::{Finding, Signal};

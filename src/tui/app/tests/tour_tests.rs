@@ -4,8 +4,8 @@ use super::stage::Screen;
 use super::witness::Witness;
 use super::{Run, SCENARIOS, Tally};
 use crate::lab::scenario::builtin;
-use crate::lab::tour::Tour;
 use crate::lab::{Replay, RunCommand, Seek, Session, read_scenario};
+use crate::narration::lab_experiments::Tour;
 use crate::oracles::Signal;
 use crate::share::share;
 use crate::sim::{

@@ -2,7 +2,7 @@
 
 use super::{action, names, truth};
 use crate::oncall::case::fault::{Fault, Home, Kind};
-use crate::oncall::case::story::Story;
+use crate::oncall::case::situation::Story;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::follow_up::FollowUp;
 use crate::oncall::mitigation::{Action, Leftover};

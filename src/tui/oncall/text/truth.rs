@@ -3,7 +3,7 @@
 use super::{list, names};
 use crate::oncall::case::Answer;
 use crate::oncall::case::fault::{Fault, Home, Kind, REBOOT_TIME};
-use crate::oncall::case::story::Story;
+use crate::oncall::case::situation::Story;
 
 use crate::oncall::system::VERSIONS;
 use crate::oncall::{Class, System};

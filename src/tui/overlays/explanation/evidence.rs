@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::causes::Exhibit;
-use crate::lessons::story::picture::Chart;
+use crate::lessons::course::picture::Chart;
 use crate::sim::{Instant, Span};
 use crate::tui::input::command::PAGES;
 use crate::tui::lab::Lab;

@@ -10,8 +10,8 @@ use ratatui::layout::Rect;
 
 use crate::causes::{CauseAnalysis, Progress};
 use crate::lab::Names;
-use crate::lab::text::narration::as_sentence;
-use crate::lab::walkthrough::Link;
+use crate::lab::text::node_steps::as_sentence;
+use crate::narration::walkthrough::Link;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::UP_DOWN;
 use crate::tui::lab::Lab;

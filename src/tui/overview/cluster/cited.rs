@@ -1,7 +1,7 @@
 //! The lines that show what the headline cites, on the cards of the nodes and of the clients.
 
 use crate::lab::Session;
-use crate::lab::walkthrough::{Citation, Served};
+use crate::narration::walkthrough::{Citation, Served};
 use crate::sim::{Address, NodeSnapshot, ProcessState};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::spans::{Spans, width};

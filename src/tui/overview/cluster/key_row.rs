@@ -4,7 +4,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::{Frame, outsiders, steps};
-use crate::lab::following::Topic;
+use crate::narration::shots::Topic;
 use crate::oracles::finding::format_count;
 use crate::sim::Address;
 use crate::tui::overview::RowAllocator;

@@ -3,8 +3,8 @@
 //! It only grows until the topic changes, so it can be read while the messages move.
 
 use super::node_box::draining_bar;
-use crate::lab::following::Shot;
 use crate::lab::text::fault_descriptions::names;
+use crate::narration::shots::Shot;
 use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, ProcessState};
 use crate::tui::overview::summary::RunSummary;

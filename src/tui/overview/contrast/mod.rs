@@ -14,7 +14,7 @@ use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_notice, la
 use crate::lab::Names;
 use crate::lab::assessment::{Assessment, State};
 use crate::lab::text::fault_descriptions::names;
-use crate::lab::walkthrough::{Moment, Outcome, Verdict, wording};
+use crate::narration::walkthrough::{Moment, Outcome, Verdict, wording};
 use crate::sim::FaultId;
 use crate::tui::views::view_inputs::{Hit, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;

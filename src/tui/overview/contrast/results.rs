@@ -2,8 +2,8 @@
 
 use crate::lab::assessment::Assessment;
 use crate::lab::session::request_log::Counts;
-use crate::lab::tour::Comparison;
-use crate::lab::walkthrough::{Outcome, Reading, Verdict, wording};
+use crate::narration::lab_experiments::Comparison;
+use crate::narration::walkthrough::{Outcome, Reading, Verdict, wording};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::finding::format_count;
 

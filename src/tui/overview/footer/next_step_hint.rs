@@ -4,12 +4,12 @@ use super::activation_hint::{self, Advice};
 use crate::faults;
 use crate::faults::Target;
 use crate::faults::classes::gray;
-use crate::lab::tour::{Comparison, Experiment};
+use crate::narration::lab_experiments::{Comparison, Experiment};
 use crate::tui::input::{command::Command, keymap::Keymap};
 
+use crate::incidents::Repair;
 use crate::lab::Origin;
 use crate::lab::assessment::{AssessedFault, State};
-use crate::lab::incidents::Repair;
 use crate::lab::text::statements::stale_leader_question;
 use crate::oracles::{Finding, Subject};
 use crate::sim::FaultId;

@@ -1,10 +1,10 @@
 //! The headline's sentence about the topic that the lab follows.
 
 use super::{Headline, sentence};
-use crate::lab::following::{Report, Topic, Turn};
 use crate::lab::session::diagram::{Body, FalseValue, Tone};
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::trace_queries::topics;
+use crate::narration::shots::{Report, Topic, Turn};
 use crate::oracles::Finding;
 use crate::sim::event_and_timer_text::{short_serial, timer_title};
 use crate::sim::{Op, Outcome, ProcessState};

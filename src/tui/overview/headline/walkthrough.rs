@@ -4,7 +4,7 @@ use super::{Headline, dated, sentence};
 use crate::faults;
 use crate::lab::assessment::{Assessment, FaultEffect, State};
 use crate::lab::text::fault_descriptions;
-use crate::lab::walkthrough::{Outcome, Verdict, Walkthrough, wording};
+use crate::narration::walkthrough::{Outcome, Verdict, Walkthrough, wording};
 use crate::tui::overview::focus::{Narration, Stage};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::theme::StyleRole;

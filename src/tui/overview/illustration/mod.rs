@@ -7,11 +7,11 @@ pub(crate) use messages::Diagram;
 pub(crate) use still::Still;
 
 use crate::lab::Session;
-use crate::lab::following::Topic;
 use crate::lab::text::values::ValueNames;
 use crate::lab::trace_queries::excerpt::Excerpt;
 use crate::lab::trace_queries::topics;
-use crate::lab::walkthrough::{Fact, KeyEvent, Moment};
+use crate::narration::shots::Topic;
+use crate::narration::walkthrough::{Fact, KeyEvent, Moment};
 use crate::sim::DecisionKind as D;
 
 #[derive(Debug)]

@@ -3,10 +3,10 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::following::Topic;
 use crate::lab::trace_queries::topics;
-use crate::lab::walkthrough::{KeyEvent, Moment};
 use crate::lab::{Seek, Session};
+use crate::narration::shots::Topic;
+use crate::narration::walkthrough::{KeyEvent, Moment};
 use crate::sim::EventId;
 use crate::tui::overview::draw_topology;
 use crate::tui::overview::summary::RunSummary;

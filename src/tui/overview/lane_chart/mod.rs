@@ -9,8 +9,9 @@ use rows::Row;
 
 use super::RowAllocator;
 use super::summary::RunSummary;
+use crate::incidents::builtin_summaries::Incident;
+use crate::lab::Session;
 use crate::lab::assessment::{Assessment, Bar};
-use crate::lab::{Incident, Session};
 use crate::sim::{Instant, Span};
 use crate::tui::views::time_axis::Axis;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};

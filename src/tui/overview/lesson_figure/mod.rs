@@ -17,8 +17,8 @@ use super::{
     RowAllocator, cluster, draw_topology, lane_chart, latency_chart, observer_view, rate_chart,
 };
 use crate::lab::assessment::{Assessment, BACKLOG_MIN, State};
+use crate::lessons::course::picture::Chart;
 use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::story::picture::Chart;
 use crate::lessons::tutor::diagrams_and_metrics::MetricReading;
 use crate::sim::{Address, Instant};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};

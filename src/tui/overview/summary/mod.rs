@@ -13,14 +13,14 @@ use crate::causes::attribution::Blames;
 pub use crate::compat::types::tui_overview_summary::*;
 use crate::faults::Target;
 use crate::lab::assessment::{self, AssessedFault, Assessment, ErrorKind, WAITING_MIN, properties};
-use crate::lab::following::Topic;
 use crate::lab::session::diagram::Diagram;
 use crate::lab::session::track_service_calls::Phase;
-use crate::lab::subject::Subject;
 use crate::lab::text::fault_descriptions;
 use crate::lab::trace_queries::service_traffic::Flow;
-use crate::lab::walkthrough::Citation;
 use crate::lab::{Fault, FaultStatus};
+use crate::narration::shots::Topic;
+use crate::narration::subject::Subject;
+use crate::narration::walkthrough::Citation;
 use crate::oracles::Finding;
 
 use crate::oracles::finding::format_count;

@@ -6,7 +6,7 @@ use super::moments::{self, MOMENTS};
 
 use crate::faults::{self, FaultSpec, Target};
 use crate::lab::scenario::builtin;
-use crate::lab::text::narration::narrate;
+use crate::lab::text::node_steps::narrate;
 use crate::lab::{Replay, RunCommand, Scenario, Seek, Session, read_scenario};
 use crate::oracles::Severity;
 use crate::sim::rng::mix;

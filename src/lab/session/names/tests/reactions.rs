@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{PROTOCOLS, fault, inject, leader, steady};
 use crate::lab::Session;
 use crate::lab::scenario::script::message_names;
-use crate::lab::text::{message_label, narration};
+use crate::lab::text::{message_label, node_steps};
 use crate::sim::{EventId, EventKind, ProtocolEvent, Reaction, Record, Span};
 
 /// Returns what is wrong with the report about one arrival.
@@ -73,7 +73,7 @@ fn check(session: &Session, found: &mut BTreeSet<String>) {
         if seen.insert(name) {
             assert!(session.naming().means(name, detail), "a script cannot name {name}");
             assert!(message_names::is_known(session.scenario(), name), "{name} is refused");
-            let caption = narration::narrate(session, arrival).remove(0);
+            let caption = node_steps::narrate(session, arrival).remove(0);
             assert!(caption.ends_with('.') && !caption.contains("  "), "{caption}");
         }
     }

@@ -1,7 +1,7 @@
 //! `0` repairs an outage at the moment on the screen, or says why it cannot.
 
 use super::Lecturer;
-use crate::lab::incidents::{self, IncidentRun};
+use crate::incidents::{self, IncidentRun};
 use crate::lab::{Names, Replay};
 use crate::share::share;
 use crate::tui::screen_context::builtin_content;

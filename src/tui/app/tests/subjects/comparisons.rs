@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::super::{Run, Tally};
 use super::{LARGE, SMALL, instances, one_line};
 use crate::faults::FAULTS;
-use crate::lab::tour::Tour;
 use crate::lab::{RunCommand, Session};
+use crate::narration::lab_experiments::Tour;
 use crate::share::share;
 use crate::sim::{
     Address, ClientReport, DecisionKind as D, EventKind, ProcessState, ProtocolEvent as P, Record,

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::stage::Screen;
 use super::{Run, Tally, default_variants, in_every_protocol};
 use crate::lab::RunCommand;
-use crate::lab::tour::Tour;
+use crate::narration::lab_experiments::Tour;
 use crate::share::share;
 use crate::tui::app::{input, tick};
 use crate::tui::input::Code;

@@ -6,7 +6,7 @@ use super::{CardOf, Traffic};
 use crate::lab::Session;
 use crate::lab::text::message_label::with_value;
 use crate::lab::trace_queries::pair_sends_and_deliveries::MessagePath;
-use crate::lab::walkthrough::Citation;
+use crate::narration::walkthrough::Citation;
 use crate::tui::widgets::stage::{Ink, Packet};
 use crate::tui::widgets::theme::StyleRole;
 

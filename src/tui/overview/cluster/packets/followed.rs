@@ -13,8 +13,8 @@ use super::{
     CardOf, PACKETS_MAX, RECENT, Shown, Traffic, ago, is_between_nodes, is_probe, lost_requests,
     moving,
 };
-use crate::lab::following::{Shot, Step};
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between};
+use crate::narration::shots::{Shot, Step};
 use crate::sim::collections::Sort;
 use crate::sim::{EventId, Instant, Outcome, Span};
 use crate::tui::widgets::stage::{ARROW_MARK, Ink, LIE_MARK, Packet};

@@ -19,7 +19,7 @@ use super::Frame;
 use super::playback::RealClock;
 use crate::lab::trace_queries::pair_sends_and_deliveries::{End, MessagePath, between, travelling};
 use crate::lab::trace_queries::topics;
-use crate::lab::walkthrough::Citation;
+use crate::narration::walkthrough::Citation;
 use crate::sim::{Address, EventId, Instant, Span};
 use crate::tui::widgets::stage::Packet;
 

@@ -1,0 +1,114 @@
+//! Incidents: real outages, simulated as service graphs and described by a data file.
+//!
+//! An incident file names a scenario and defines gauges, which are quantities measured in its run.
+//! Conditions on those gauges determine what the system diagram, the status indicators and the
+//! timeline show. The file never dictates an outcome. Facts documented by the sources are stored
+//! separately, and `compare_with_sources` compares the run with them.
+//!
+//! The screen and the command line both take an incident's figures from `IncidentRun`, which has
+//! one sample per simulated second. `stored_samples` has those of the built-in incidents.
+//!
+//! CONTRIBUTING.md says how to add a built-in incident.
+
+pub mod builtin_summaries;
+mod compare_with_sources;
+mod failing_part;
+mod format;
+mod format_values_and_sources;
+mod measure_gauges;
+#[cfg(test)]
+mod outcome_tests;
+mod playhead;
+mod repair;
+pub(crate) mod scenario_reference;
+mod script;
+mod stored_samples;
+mod utc_conversion;
+mod validate;
+mod what_if_run;
+mod what_if_text;
+
+use std::sync::OnceLock;
+
+pub use failing_part::failing_part;
+pub use format::{
+    Case, Class, Element, Fate, Incident, Indicator, Repair, Role, Statistic, Step, Test, Tone,
+};
+pub use measure_gauges::IncidentRun;
+#[cfg(feature = "terminal")]
+pub use playhead::reading_us;
+pub use playhead::{Line, Playhead, TRIP_US};
+pub use repair::Obstacle;
+pub use what_if_run::Rerun;
+
+use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::scenario::{builtin, revisions};
+use crate::lab::{Report, Scenario, read_ron};
+
+/// The name and the text of each built-in incident.
+pub const INCIDENTS: [(&str, &str); 4] = [
+    ("facebook-2021", include_str!("../../assets/incidents/facebook-2021.ron")),
+    ("github-2018", include_str!("../../assets/incidents/github-2018.ron")),
+    ("dynamodb-2015", include_str!("../../assets/incidents/dynamodb-2015.ron")),
+    ("crowdstrike-2024", include_str!("../../assets/incidents/crowdstrike-2024.ron")),
+];
+
+/// The commented file that `faultlab new incident` writes.
+#[cfg(feature = "terminal")]
+pub const TEMPLATE: &str = include_str!("../../assets/start/incident.ron");
+
+const LAST_RELEASE_WITHOUT_STORIES: &str = "0.3.0";
+
+/// Reads and validates an incident file.
+///
+/// The incident is never freed: a process reads at most a few, and every view shares them.
+pub fn read(name: &str, text: &str) -> Result<&'static Incident, Report> {
+    let mut incident = revisions::read_current_or_former(text, |text| resolve(name, text))?;
+    // Only simulating every what-if could show which scenario a file's results were written for.
+    // That takes too long here, so go by the fields that the file uses.
+    if !incident.has_story()
+        && let Ok(former) = resolve(name, &revisions::pin(text, LAST_RELEASE_WITHOUT_STORIES))
+    {
+        incident = former;
+    }
+    Ok(Box::leak(Box::new(incident)))
+}
+
+fn resolve(name: &str, text: &str) -> Result<Incident, Report> {
+    let mut incident: Incident = read_ron(name, text)?;
+    let resolved = incident.scenario.put_in_place(&[Field("scenario"), Item(0)]);
+    let valid = resolved.and_then(|()| validate::check_incident(&incident));
+    valid.map_err(|problem| problem.report(name, text))?;
+    Ok(incident)
+}
+
+impl Incident {
+    /// Returns whether the file has any of the fields that tell the incident as a story.
+    fn has_story(&self) -> bool {
+        let is_told = |step: &Step| step.tells.is_some() || !step.meanwhile.is_empty();
+        self.opening.is_some()
+            || !self.conclusions.is_empty()
+            || !self.request.is_empty()
+            || self.cascade.iter().chain(&self.recovery).any(is_told)
+    }
+}
+
+pub fn names() -> impl Iterator<Item = &'static str> {
+    INCIDENTS.iter().map(|(name, _)| *name)
+}
+
+/// Finds a built-in incident by its name.
+pub fn find(name: &str) -> Option<&'static Incident> {
+    static READ: [OnceLock<&Incident>; INCIDENTS.len()] =
+        [const { OnceLock::new() }; INCIDENTS.len()];
+    let index = names().position(|known| known == name)?;
+    let parse = || read(name, INCIDENTS[index].1).unwrap_or_else(|report| panic!("{report}"));
+    Some(READ[index].get_or_init(parse))
+}
+
+/// Finds the built-in incident that a scenario models, even with changed settings.
+pub fn of(scenario: &Scenario) -> Option<&'static Incident> {
+    let has_title = |text| builtin::field(text, "title") == Some(&scenario.title);
+    let (name, _) = INCIDENTS.iter().find(|(_, text)| has_title(text))?;
+    find(name).filter(|incident| incident.can_measure(scenario))
+}

@@ -1,0 +1,103 @@
+//! The samples of the built-in incidents and their what-ifs, so that any minute can be shown at once.
+//!
+//! An unoptimised build needs many seconds to simulate a day. A stored run is found by its scenario
+//! and seed, so a changed one is simulated afresh, and a test compares each with a real run.
+
+use std::sync::Arc;
+
+use data_encoding::BASE64;
+
+use super::{Incident, IncidentRun};
+use crate::lab::Scenario;
+use crate::lab::replay::token::stable_hash;
+use crate::lab::session::service_samples::{Sample, Samples, Service};
+use crate::sim::FaultId;
+
+/// One run on each line: its key, and its changes as compressed JSON.
+const FILE: &str = include_str!("../../assets/incidents/samples.snap");
+
+/// The services that differ from the sample before, with their indices, and the active faults.
+type Change = (Vec<(usize, Vec<u32>)>, Vec<u32>);
+
+fn key(scenario: &Scenario, seed: u64) -> String {
+    format!("{:016x} ", stable_hash(format!("{seed} {}", scenario.to_ron()).as_bytes()))
+}
+
+fn read(line: &str) -> Option<Samples> {
+    let json =
+        miniz_oxide::inflate::decompress_to_vec(&BASE64.decode(line.as_bytes()).ok()?).ok()?;
+    let (mut samples, mut sample) = (Samples::new(), Sample::default());
+    for (services, faults) in serde_json::from_slice::<Vec<Change>>(&json).ok()? {
+        for (index, numbers) in services {
+            sample.services.resize(sample.services.len().max(index + 1), Service::default());
+            sample.services[index] = Service::from_numbers(&numbers)?;
+        }
+        sample.faults = faults.into_iter().map(FaultId).collect();
+        samples.push_back(Arc::new(sample.clone()));
+    }
+    Some(samples)
+}
+
+pub(super) fn find(scenario: &Scenario, seed: u64) -> Option<Samples> {
+    let key = key(scenario, seed);
+    read(FILE.lines().find_map(|line| line.strip_prefix(&key))?)
+}
+
+impl Incident {
+    /// Returns the whole run of a scenario, if it is known without simulating it.
+    pub fn stored_run(&'static self, scenario: &Scenario, seed: u64) -> Option<IncidentRun> {
+        let samples = find(scenario, seed).filter(|_| self.can_measure(scenario))?;
+        Some(IncidentRun::new(self, scenario, samples))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::incidents::{self, Rerun};
+
+    fn write(samples: &Samples) -> String {
+        let change = |(at, sample): (usize, &Arc<Sample>)| -> Change {
+            let all = sample.services.iter().enumerate();
+            let changed =
+                all.filter(|(index, it)| at == 0 || samples[at - 1].services[*index] != **it);
+            (
+                changed.map(|(index, it)| (index, it.numbers())).collect(),
+                sample.faults.iter().map(|it| it.0).collect(),
+            )
+        };
+        let changes: Vec<_> = samples.iter().enumerate().map(change).collect();
+        let json = serde_json::to_vec(&changes).expect("numbers can be written");
+        BASE64.encode(&miniz_oxide::deflate::compress_to_vec(&json, 9))
+    }
+
+    fn simulate((incident, scenario): &(&'static Incident, Scenario)) -> String {
+        let samples = Rerun::new(incident, scenario.clone(), incident.seed).samples();
+        let line = write(&samples);
+        assert_eq!(read(&line), Some(samples));
+        key(scenario, incident.seed) + &line
+    }
+
+    /// After a change to an incident or the simulator, run this with `INSTA_UPDATE=always`.
+    #[test]
+    #[ignore = "slow"]
+    fn the_stored_samples_are_those_of_real_runs() {
+        let mut runs = Vec::new();
+        for incident in incidents::names().filter_map(incidents::find) {
+            let changes =
+                [Vec::new()].into_iter().chain(incident.variations().into_iter().map(|it| it.1));
+            runs.extend(
+                changes.map(|it| (incident, incident.scenario_with(&it).expect("it is valid"))),
+            );
+        }
+        let (first, second) = runs.split_at(runs.len() / 4);
+        let lines: Vec<String> = std::thread::scope(|scope| {
+            let other = scope.spawn(|| second.iter().map(simulate).collect::<Vec<_>>());
+            let own: Vec<_> = first.iter().map(simulate).collect();
+            [own, other.join().expect("no run panics")].concat()
+        });
+        insta::with_settings!({ snapshot_path => "../../assets/incidents", prepend_module_to_snapshot => false, omit_expression => true }, {
+            insta::assert_snapshot!("samples", lines.join("\n"));
+        });
+    }
+}

@@ -1,0 +1,374 @@
+//! What a cast shows at one moment, as plain data.
+
+use std::collections::BTreeSet;
+
+use std::sync::Arc;
+
+use super::format::{Model, View};
+use super::heartbeats::Timeline;
+use super::values::{Values, Vocabulary};
+use crate::incidents::IncidentRun;
+use crate::lab::session::diagram::{Cell, Curve};
+use crate::lab::trace_queries::exchanges::What;
+use crate::lab::trace_queries::node_states::Lasting;
+use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
+use crate::lab::trace_queries::standing::Standing;
+use crate::sim::{Address, EventId, ProcessState, Span};
+
+pub(crate) const STAGES: [&str; 3] = ["fault", "error", "failure"];
+/// What the target of an incident's gauge starts with.
+pub(crate) const GAUGE: &str = "map.";
+pub(super) const STATES: [&str; 3] = [
+    state_word(ProcessState::Up),
+    state_word(ProcessState::Paused),
+    state_word(ProcessState::Down),
+];
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Picture {
+    pub view: View,
+    /// One for each run.
+    pub scenes: Vec<Scene>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Scene {
+    /// The name of the run, if there are several.
+    pub title: String,
+    pub actors: Vec<Actor>,
+    /// `None` if the cast has no messages.
+    pub rows: Option<Vec<Row>>,
+    /// The words of the cast that have chosen a message of the latest moves, whether or not it has a row.
+    pub wanted: BTreeSet<String>,
+    pub chart: Option<Chart>,
+    pub curve: Option<Curve>,
+    /// With this, the only actor is the failure detector.
+    pub timeline: Option<Timeline>,
+    pub marks: Vec<Mark>,
+    /// Failure models with their notes, the widest first.
+    pub models: Vec<(Model, String)>,
+    /// Whether the cast has terms or leases, so that the messages show their term or epoch.
+    pub shows_epochs: bool,
+    /// What the lesson calls the wall of a partition.
+    pub wall: Option<String>,
+    /// The name of each of the `STAGES` that has occurred.
+    pub chain: Option<[Option<String>; 3]>,
+    pub day: Option<Day>,
+    pub vocabulary: Arc<Vocabulary>,
+}
+
+/// A label on some nodes, such as those of a quorum.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Mark {
+    pub label: String,
+    /// Indices of actors.
+    pub nodes: Vec<usize>,
+}
+
+/// An incident up to the minute that is shown.
+#[derive(Clone, Debug)]
+pub(crate) struct Day {
+    pub run: IncidentRun,
+}
+
+impl PartialEq for Day {
+    fn eq(&self, other: &Day) -> bool {
+        self.run.current_sample() == other.run.current_sample()
+    }
+}
+
+impl Day {
+    pub fn clock(&self) -> String {
+        self.run.incident.clock.label_at(self.run.current_sample())
+    }
+
+    /// Returns the reading of a gauge, with its total if it has one.
+    pub(super) fn gauge(&self, name: &str) -> Option<String> {
+        self.run.incident.gauges.get(name)?;
+        let [value, total] =
+            ["", ".total"].map(|it| self.run.fill_template(&format!("{{{name}{it}}}")));
+        Some(if total == "0" { value } else { format!("{value} of {total}") })
+    }
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Actor {
+    pub id: String,
+    pub name: String,
+    pub state: ProcessState,
+    /// The state that it has left to run again during the latest moves.
+    pub was: Option<ProcessState>,
+    /// Its column and row, if the step chooses them.
+    pub seat: Option<(u16, u16)>,
+    /// Whether a partition separates it from the actor before it.
+    pub is_walled: bool,
+    /// Its zone, if the cast has `Zones`.
+    pub zone: Option<String>,
+    /// For a node, the first actor on its side of a partition.
+    pub side: Option<usize>,
+    /// What heads a node's lifeline. Only a sequence diagram has this and `states`.
+    pub standing: Option<Standing>,
+    /// A node's lasting state from each of these records on.
+    pub states: Vec<(EventId, Option<Lasting>)>,
+    pub lines: Vec<Line>,
+}
+
+/// One part of an actor.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Line {
+    pub id: String,
+    pub label: String,
+    pub cell: Cell,
+    /// The room to keep for the value, so that nothing moves when it changes.
+    pub width: usize,
+    pub values: Values,
+    /// What a table's cell said up to 0.4.0, if that differs. A stored lesson may claim it.
+    pub former_value: Option<String>,
+    /// Whether a change leaves a trace. A count or a timer changes too often for that.
+    pub is_state: bool,
+    /// Its value before the latest moves, if they changed it.
+    pub before: Option<String>,
+    /// The index of the stage of the chain that this value is.
+    pub stage: Option<usize>,
+}
+
+/// A message, or without `to`, something that happened to an actor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Row {
+    pub from: usize,
+    /// Each receiver, and where the message to it was lost.
+    pub to: Vec<(usize, Option<DropPoint>)>,
+    pub label: String,
+    /// The label for a narrow space on the stage, if there is one.
+    pub short: Option<String>,
+    /// The id of the part that changed, or of the traffic that it stands for.
+    pub part: Option<String>,
+    /// What decides a message's fate, such as `term 2`.
+    pub details: String,
+    /// The term, view or ballot among the details.
+    pub epoch: Option<u64>,
+    /// The reason that it gives, or its request's ID. This is shown even if the details are not.
+    pub remark: String,
+    /// The index of the stage of the chain that the part's new value is.
+    pub stage: Option<usize>,
+    /// Its record, or for a part, the last one before it was seen to have changed.
+    pub at: EventId,
+    pub what: What,
+    pub trouble: Option<Trouble>,
+    /// For a timeout, how long the actor had heard nothing, if the silent node is `Unseen`.
+    pub silence: Option<Span>,
+    /// The words of the cast that have chosen it.
+    pub chosen_by: Vec<String>,
+    /// Whether it belongs to the latest moves.
+    pub is_new: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Trouble {
+    /// A fault has changed what the message says.
+    Forged,
+    /// Many of the calls between two services fail.
+    Failing,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Chart {
+    /// The number of seconds over which the latest rate is measured.
+    pub window: usize,
+    pub seconds: usize,
+    pub top: u64,
+    /// The name of each series, and its count in each whole second so far.
+    pub series: Vec<(&'static str, Vec<u64>)>,
+}
+
+impl Actor {
+    pub fn new(id: &str, lines: Vec<Line>) -> Actor {
+        Actor {
+            id: id.to_owned(),
+            name: id.to_owned(),
+            state: ProcessState::Up,
+            was: None,
+            seat: None,
+            is_walled: false,
+            zone: None,
+            side: None,
+            standing: None,
+            states: Vec::new(),
+            lines,
+        }
+    }
+
+    pub fn node(&self) -> Option<Address> {
+        self.id.parse().ok().filter(|it: &Address| it.is_node())
+    }
+}
+
+impl Row {
+    pub fn new(from: usize, to: Vec<(usize, Option<DropPoint>)>, label: String) -> Row {
+        Row {
+            from,
+            to,
+            label,
+            short: None,
+            part: None,
+            details: String::new(),
+            epoch: None,
+            remark: String::new(),
+            stage: None,
+            at: EventId(0),
+            what: What::Other,
+            trouble: None,
+            silence: None,
+            chosen_by: Vec::new(),
+            is_new: true,
+        }
+    }
+}
+
+impl Line {
+    /// Makes a line that shows a count.
+    pub fn new(id: &str, label: &str, cell: Cell, width: usize) -> Line {
+        Line {
+            id: id.to_owned(),
+            label: label.to_owned(),
+            cell,
+            width,
+            values: Values::OneOf(&["#"]),
+            former_value: None,
+            is_state: false,
+            before: None,
+            stage: None,
+        }
+    }
+
+    pub fn value(&self) -> String {
+        match &self.cell {
+            Cell::Text(_, text) => text.clone(),
+            Cell::Remaining(percent) => format!("{percent}%"),
+            Cell::Votes { have, .. } => have.to_string(),
+            Cell::Log(entries) => entries.iter().filter(|it| it.1.is_some()).count().to_string(),
+        }
+    }
+
+    pub fn text(&self) -> String {
+        format!("{} {}", self.label, self.value()).trim().to_owned()
+    }
+}
+
+pub(crate) const fn state_word(state: ProcessState) -> &'static str {
+    match state {
+        ProcessState::Up => "running",
+        ProcessState::Paused => "paused",
+        ProcessState::Down => "crashed",
+    }
+}
+
+impl Scene {
+    /// Returns the rest of `target`, unless it starts with the name of another run.
+    pub fn own<'a>(&self, target: &'a str) -> Option<&'a str> {
+        let named = target.split_once('/').filter(|_| !target.starts_with('\''));
+        named.map_or(Some(target), |(run, rest)| (run == self.title).then_some(rest))
+    }
+
+    /// Lists the nodes that have a mark.
+    pub(super) fn marked(&self, mark: &Mark) -> String {
+        mark.nodes.iter().map(|it| &*self.actors[*it].id).collect::<Vec<_>>().join(" ")
+    }
+
+    pub fn value(&self, id: &str) -> Option<String> {
+        if let Some(mark) = self.marks.iter().find(|it| it.label == id) {
+            return Some(self.marked(mark));
+        }
+        if let Some(measure) = self.measure(id) {
+            return Some(measure);
+        }
+        if let Some(stage) = STAGES.iter().position(|it| *it == id) {
+            return self.chain.as_ref()?[stage].clone();
+        }
+        let Some((who, part)) = id.rsplit_once('.') else {
+            return self.day.as_ref().filter(|_| id == "clock").map(Day::clock);
+        };
+        if let Some(chart) = self.chart.as_ref().filter(|_| who == "chart") {
+            let (_, counts) = chart.series.iter().find(|it| it.0 == part)?;
+            return Some(chart.latest(counts)?.to_string());
+        }
+        let actor = self.actors.iter().find(|it| it.id == who)?;
+        let line = actor.lines.iter().find(|it| it.id == part).map(Line::value);
+        line.or_else(|| (part == "state").then(|| state_word(actor.state).to_owned()))
+    }
+
+    /// Returns what `value` returned up to 0.4.0, when each table had its own letters.
+    pub(super) fn former_value(&self, id: &str) -> Option<String> {
+        let line = id.rsplit_once('.').and_then(|(who, part)| {
+            self.actors.iter().find(|it| it.id == who)?.lines.iter().find(|it| it.id == part)
+        });
+        line.and_then(|it| it.former_value.clone()).or_else(|| self.value(id))
+    }
+
+    /// Returns what `value` can ever return for this id, or `None` if the id has no value.
+    pub(super) fn values(&self, id: &str) -> Option<Values> {
+        if self.marks.iter().any(|it| it.label == id) {
+            return Some(Values::ListOf(&["n#"]));
+        }
+        if self.measure(id).is_some() {
+            return Some(Values::Measure);
+        }
+        if STAGES.contains(&id) {
+            let values = if id == STAGES[0] { Values::Fault } else { Values::Fixed };
+            return self.chain.as_ref().map(|_| values);
+        }
+        let Some((who, part)) = id.rsplit_once('.') else {
+            return self.value(id).map(|_| Values::Measure);
+        };
+        if let Some(chart) = self.chart.as_ref().filter(|_| who == "chart") {
+            return chart.series.iter().any(|it| it.0 == part).then_some(Values::OneOf(&["#"]));
+        }
+        let actor = self.actors.iter().find(|it| it.id == who)?;
+        let line = actor.lines.iter().find(|it| it.id == part).map(|it| it.values);
+        line.or((part == "state").then_some(Values::OneOf(&STATES)))
+    }
+
+    /// Lists the ids that a text can point at. In a table, a part's id alone is its heading.
+    pub(super) fn targets(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        for actor in &self.actors {
+            let parts = actor.lines.iter().map(|it| &*it.id).chain(["state"]);
+            all.push(actor.id.clone());
+            all.extend(parts.map(|it| format!("{}.{it}", actor.id)));
+        }
+        all.extend(self.chart.iter().flat_map(|it| &it.series).map(|it| format!("chart.{}", it.0)));
+        all.extend(self.chain.iter().flat_map(|_| STAGES).map(str::to_owned));
+        all.extend(self.marks.iter().map(|it| it.label.clone()));
+        all.extend(self.arrows().filter_map(|it| it.part.clone()));
+        all.extend(self.day.iter().map(|_| "clock".to_owned()));
+        all.extend(self.actors.iter().flat_map(|it| &it.lines).map(|it| it.id.clone()));
+        let mut seen = BTreeSet::new();
+        all.retain(|it| seen.insert(it.clone()));
+        all
+    }
+
+    fn arrows(&self) -> impl Iterator<Item = &Row> {
+        self.rows.iter().flatten().filter(|it| !it.to.is_empty())
+    }
+
+    /// Returns the rate of `web to api`, or the reading of the incident's gauge `map.routes`.
+    fn measure(&self, id: &str) -> Option<String> {
+        let gauge = || self.day.as_ref()?.gauge(id.strip_prefix(GAUGE)?);
+        self.arrows()
+            .find(|it| it.part.as_deref() == Some(id))
+            .map(|it| it.label.clone())
+            .or_else(gauge)
+    }
+}
+
+impl Picture {
+    /// Lists the value of `target` in each run that it is about.
+    pub fn values<'a>(&'a self, target: &'a str) -> impl Iterator<Item = Option<String>> + 'a {
+        self.scenes.iter().filter_map(move |scene| Some(scene.value(scene.own(target)?)))
+    }
+
+    /// Returns the sample of the incident that the first run shows, if it shows one.
+    pub fn sample(&self) -> Option<usize> {
+        Some(self.scenes.first()?.day.as_ref()?.run.current_sample())
+    }
+}

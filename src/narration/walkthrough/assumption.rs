@@ -1,0 +1,92 @@
+//! What a protocol's guarantee depends on. A run that breaks an assumption and comes to no harm has
+//! been lucky, and its verdict must not say that the fault is tolerated.
+
+use serde::Deserialize;
+
+use super::trace::distinct;
+use crate::faults::{Change, FaultSpec};
+use crate::lab::assessment::{AssessedFault, Assessment, FaultEffect, Voting};
+use crate::sim::CrashDurability;
+
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq)]
+pub(crate) enum Assumption {
+    NoLies,
+    /// Fewer than a third of the nodes are Byzantine.
+    FewLies,
+    IntactData,
+    DurableDisks,
+    /// Every message between running nodes arrives within a known time.
+    Synchrony,
+    /// A running member can refute a suspicion in time.
+    Refutation,
+    Clocks,
+    /// The participants hear from the coordinator after they have voted.
+    Coordinator,
+    /// A quorum is running. Only a protocol that decides once can seem to do without.
+    Quorum,
+}
+
+/// An assumption as `assets/lab-experiments.ron` has it.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Assumed {
+    pub that: Assumption,
+    /// The switch with which the protocol does not need it.
+    #[serde(default)]
+    pub unless: Option<String>,
+}
+
+impl Assumed {
+    /// Returns whether an active fault or the latest one has broken the assumption.
+    pub(super) fn is_broken(&self, run: &Assessment<'_>) -> bool {
+        let active = run.faults.iter().filter(|fault| fault.healed.is_none());
+        let mut acting = active.chain(run.fault()).filter(|fault| fault.activated.is_some());
+        if !acting.any(|fault| self.that.is_broken_by(run, fault)) {
+            return false;
+        }
+        let Some(switch) = &self.unless else { return true };
+        !run.session.scene().switches.contains(&(switch.as_str(), true))
+    }
+}
+
+impl Assumption {
+    pub(super) fn is_broken_by(self, run: &Assessment<'_>, fault: &AssessedFault) -> bool {
+        use FaultEffect as E;
+        let spec = fault.fault.spec.inner();
+        let hinders_messages = matches!(spec, FaultSpec::Config { change: Change::DropPeers, .. })
+            || matches!(
+                fault.effect,
+                E::LostOutbound | E::LostInbound | E::LostBothWays | E::DelayedMessages
+            );
+        match self {
+            Assumption::NoLies => fault.is_byzantine(),
+            Assumption::FewLies => {
+                let lies = run
+                    .faults
+                    .iter()
+                    .filter(|other| other.healed.is_none() && other.is_byzantine());
+                let liars = distinct(lies.flat_map(|lie| lie.targets.iter().copied()));
+                3 * liars.len() >= run.cluster.desired
+            }
+            Assumption::IntactData => fault.effect == E::CorruptData && !fault.is_gray(),
+            Assumption::DurableDisks => {
+                fault.effect == E::UnsyncedWrites
+                    || matches!(
+                        spec,
+                        FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, .. }
+                            | FaultSpec::Config { change: Change::NoSync, .. }
+                    )
+            }
+            Assumption::Synchrony => hinders_messages || fault.effect == E::Paused,
+            Assumption::Refutation => hinders_messages,
+            Assumption::Clocks => fault.effect == E::WrongClock,
+            Assumption::Coordinator => {
+                let is_silenced =
+                    fault.is_partition() || matches!(fault.effect, E::NodesDown | E::Paused);
+                is_silenced
+                    && run.cluster.coordinator.is_some_and(|node| fault.targets.contains(&node))
+            }
+            Assumption::Quorum => run.cluster.voting.as_ref().is_some_and(Voting::is_lost),
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! What has contained a fault, and what a defence has changed.
+
+use super::list;
+use crate::lab::Session;
+use crate::lab::text::findings::leader_title;
+use crate::mechanisms;
+use crate::narration::walkthrough::{Containment, Mechanism, Reading};
+use crate::oracles::finding::{format_count, format_rounded};
+
+/// Words a containment so that it can follow the word "contained".
+pub(crate) fn containment(session: &Session, containment: &Containment) -> String {
+    use Mechanism as C;
+    let text = match &containment.by {
+        C::Failover => {
+            return format!(
+                "by failover: the other nodes go on under a new {}",
+                leader_title(session)
+            );
+        }
+        C::Quorum { without } => {
+            return format!("by the quorum: the other nodes decide without {}", list(without));
+        }
+        C::MatchingVotes { needed } => {
+            return format!("by the quorum: a value is decided only with {needed} matching votes");
+        }
+        C::Check(by) => return format!("by the receiver's check ({})", mechanisms::title(by)),
+        C::Fencing => "by the fencing token: a write with an old one is rejected",
+        C::Overlap => "by quorum overlap: the read meets a replica that has the write",
+        C::MajorityOfOrders => "by relaying: the lieutenants compare what each was told",
+        C::StoredValue => "by stable storage: the new ballot adopts the value on disk",
+        C::LoggedVote => "by the log on disk: the vote outlasts the crash",
+        C::Termination => "by the termination protocol: the participants decide alone",
+        C::Deduplication => "by the idempotency key: the retry is not applied a second time",
+        C::Retry => "by retries: clients time out, try again, and are served",
+        C::OtherReplica => "by retries and replication: another node serves the client",
+        C::CatchUp => "by replication: the other nodes have kept what was missed",
+        C::RandomPeers => "by redundancy: with random peers, an update has many paths",
+        C::Refutation => "by the suspicion timeout, which leaves time for a refutation",
+    };
+    text.to_owned()
+}
+
+pub(crate) fn reading(reading: Reading) -> String {
+    match reading {
+        Reading::Repeats(0) => "no write is applied twice".to_owned(),
+        Reading::Repeats(1) => "1 write is applied more than once".to_owned(),
+        Reading::Repeats(writes) => format!("{writes} writes are applied more than once"),
+        Reading::KeepsLeader(leader) => format!("{leader} stays leader"),
+        Reading::CallsElection => "false suspicion starts an election".to_owned(),
+        Reading::Alarm(after) => format!("an alarm after {}", format_rounded(after)),
+        Reading::NoAlarm => "the monitor raises no alarm".to_owned(),
+        Reading::Voters { running: 0, .. } => "no node is left, so there is no quorum".to_owned(),
+        Reading::Voters { running, needed } if running < needed => {
+            format!("the quorum is lost, with {} left", format_count(running, "node"))
+        }
+        Reading::Voters { running, .. } => format!("{running} nodes are left: a quorum"),
+        Reading::StepsDown(old, after) => {
+            format!("{old} steps down after {}", format_rounded(after))
+        }
+        Reading::StillLeads(old) => format!("{old} still acts as leader"),
+        Reading::IsDeposed(old) => format!("{old} hears of a new leader"),
+    }
+}
