@@ -10,7 +10,7 @@ use crate::lab::scenario::overrides;
 use crate::lab::{Driver, Scenario, Session};
 use crate::lab::{ScenarioFile, WhatIf};
 use crate::lessons::Lesson;
-use crate::lessons::course::Story;
+use crate::lessons::course::CourseLesson;
 use crate::lessons::format::LessonStep;
 use crate::sim::{Instant, Span, TraceLevel, TraceSink};
 use crate::talks::Talk;
@@ -74,8 +74,8 @@ pub(super) fn require_incident_fit(name: &str, incident: &Incident, seed: u64) -
 }
 
 pub(super) fn require_lesson_fit(name: &str, lesson: &Lesson, seed: u64) -> Result<()> {
-    if let Some(story) = lesson.story() {
-        return require_story_fit(name, &story);
+    if let Some(course_lesson) = lesson.course_lesson() {
+        return require_course_lesson_fit(name, &course_lesson);
     }
     let base = lesson.scenario.scenario();
     let changes = lesson.beats.iter().flat_map(|step| match step {
@@ -89,8 +89,8 @@ pub(super) fn require_lesson_fit(name: &str, lesson: &Lesson, seed: u64) -> Resu
         .try_for_each(|it| require_fit(name, &it, seed, it.until))
 }
 
-fn require_story_fit(name: &str, story: &Story) -> Result<()> {
-    story
+fn require_course_lesson_fit(name: &str, course_lesson: &CourseLesson) -> Result<()> {
+    course_lesson
         .runs()
         .iter()
         .try_for_each(|(scenario, seed, until)| require_fit(name, scenario, *seed, *until))
@@ -98,8 +98,8 @@ fn require_story_fit(name: &str, story: &Story) -> Result<()> {
 
 /// Applies [`require_fit`] to each run and variant of a talk, as far as its steps play it.
 pub(super) fn require_talk_fit(name: &str, talk: &Talk) -> Result<()> {
-    if let Some(story) = talk.story_deck().as_ref().and_then(|deck| deck.story()) {
-        return require_story_fit(name, story);
+    if let Some(course_lesson) = talk.lesson_deck().as_ref().and_then(|deck| deck.course_lesson()) {
+        return require_course_lesson_fit(name, course_lesson);
     }
     for (index, step) in talk.beats.iter().enumerate() {
         for varied in step.beside.iter().filter_map(|it| talk.with_variant(index, it).ok()) {

@@ -37,12 +37,12 @@ pub(crate) struct Brief {
     pub name: String,
     pub title: String,
     /// The environment, in words that do not name its failure classes.
-    pub story: String,
+    pub description: String,
     /// Each requirement, and the checks that test it: [`SAFETY`], a property or the name of an SLO.
     pub requirements: Vec<(String, Vec<String>)>,
-    /// The id of each class that the story implies, and the part of the story that does.
+    /// The id of each class that the description implies, and the part of the description that does.
     pub classes: Vec<(String, String)>,
-    /// Classes that are a fair reading of the story too, but that no attack uses.
+    /// Classes that are a fair reading of the description too, but that no attack uses.
     #[serde(default)]
     pub arguable: Vec<String>,
     pub budget: u32,

@@ -109,6 +109,6 @@ pub(crate) enum Measurement {
         percent: u64,
     },
     IgnoredAlarm(Address),
-    /// The symptom has no figure. The lab's explanation tells its story.
+    /// The symptom has no figure. The lab's explanation describes it.
     Seen,
 }

@@ -25,7 +25,7 @@ pub fn read_lesson(name: &str, text: &str) -> Result<Lesson, Report> {
 /// Parses a lesson and lists all its validation errors, in file order.
 pub(super) fn read_with_problems(name: &str, text: &str) -> Result<(Lesson, Vec<Problem>), Report> {
     let blame_version = |report| version::mismatch(text).map_or(report, |it| it.report(name, text));
-    if version::is_story(text) {
+    if version::is_course_lesson(text) {
         return Ok((
             course::read(name, text).map_err(blame_version)?.into_lesson(text),
             Vec::new(),

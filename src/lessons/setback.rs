@@ -30,7 +30,7 @@ impl Setback {
         if player.is_over {
             return None;
         }
-        if saved.lesson != player.story.outline_hash() && has_changed(player) {
+        if saved.lesson != player.lesson.outline_hash() && has_changed(player) {
             return Some(Setback::of_change(played));
         }
         match played {
@@ -49,7 +49,7 @@ impl Setback {
 /// Returns whether the current attempt was saved by another revision of the lesson.
 fn has_changed(player: &Player) -> bool {
     let (saved, played) = (&player.progress, player.position().0 - 1);
-    let keys: Vec<Option<String>> = player.story.beats().map(|it| it.1.key()).collect();
+    let keys: Vec<Option<String>> = player.lesson.beats().map(|it| it.1.key()).collect();
     let answers = saved.current_answers().into_keys();
     let answered: Vec<_> = answers.filter(|it| it.starts_with(ANSWER_PREFIX)).map(Some).collect();
     let next_decision = (played..keys.len()).find(|it| keys[*it].is_some()).unwrap_or(keys.len());

@@ -28,7 +28,7 @@ fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
     let mut missing = Vec::new();
     for (_, name, lesson) in all().filter(|(_, name, _)| *name != EXAM) {
         let Some(LessonStep::End(end)) = lesson.beats.last() else { panic!("{name} has no End") };
-        assert!(lesson.is_strict() || lesson.story().is_some(), "{name}");
+        assert!(lesson.is_strict() || lesson.course_lesson().is_some(), "{name}");
         assert!(end.takeaway.is_some() && !end.terms.is_empty(), "{name}");
         let unknown = end.terms.iter().filter(|term| glossary::find(term).is_none());
         missing.extend(unknown.map(|term| format!("{name}: {term}")));

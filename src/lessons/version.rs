@@ -9,7 +9,7 @@ fn written(text: &str) -> Option<&str> {
     has_field(text, "version").then(|| &text[locate(text, &[Field("version")])])
 }
 
-pub(super) fn is_story(text: &str) -> bool {
+pub(super) fn is_course_lesson(text: &str) -> bool {
     written(text) == Some("3")
 }
 

@@ -28,9 +28,9 @@ pub(crate) struct Tour {
     /// What the protocol depends on. A verdict names the first assumption that a fault breaks.
     pub assumes: Vec<Assumed>,
     /// The fault that the protocol is built for.
-    pub within: Experiment,
+    pub within: LabExperiment,
     /// A fault outside its failure model.
-    pub beyond: Experiment,
+    pub beyond: LabExperiment,
     /// What copes better with that fault.
     #[serde(default)]
     pub comparison: Option<Comparison>,
@@ -43,7 +43,7 @@ pub(crate) struct Tour {
 
 #[derive(Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Experiment {
+pub(crate) struct LabExperiment {
     /// The fault in a few words, for the lists of protocols.
     pub summary: String,
     /// The two halves of the hint. The question stays until the verdict.
@@ -143,7 +143,7 @@ impl Tour {
         self.cluster.as_ref().map_or(&[], |usual| &usual.monitors)
     }
 
-    pub const fn experiments(&self) -> [&Experiment; 2] {
+    pub const fn lab_experiments(&self) -> [&LabExperiment; 2] {
         [&self.within, &self.beyond]
     }
 
@@ -199,7 +199,7 @@ pub(crate) fn settled_at(run: &Assessment<'_>) -> Instant {
     run.faults.iter().filter_map(|it| it.healed).max().unwrap_or_default() + SETTLING
 }
 
-impl Experiment {
+impl LabExperiment {
     /// Returns whether a fault is this one, even if it named the leader by its address.
     pub fn matches(&self, run: &Assessment<'_>, fault: &AssessedFault) -> bool {
         let is_leader = fault.targets.len() == 1 && run.is_on_leader(fault);

@@ -18,11 +18,11 @@ const SEARCH_MAX: usize = 200;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Subject {
     /// The walkthrough of the latest fault or repair, without the events that are yet to come.
-    pub story: Option<Walkthrough>,
+    pub walkthrough: Option<Walkthrough>,
     /// The one violation or error that the headline names. An outage has none, since it consists of
     /// many requests.
     pub finding: Option<Finding>,
-    /// Whether a rerun without the story's fault has had the same failures.
+    /// Whether a rerun without the walkthrough's fault has had the same failures.
     pub is_cleared: bool,
 }
 
@@ -34,9 +34,9 @@ impl Subject {
         told: Option<&Walkthrough>,
         shown: Option<Topic>,
     ) -> Subject {
-        let mut subject = Subject { story: told.cloned(), ..Subject::default() };
-        if let Some(story) = &mut subject.story {
-            story.events.retain(|event| event.record() < run.session.next_record());
+        let mut subject = Subject { walkthrough: told.cloned(), ..Subject::default() };
+        if let Some(walkthrough) = &mut subject.walkthrough {
+            walkthrough.events.retain(|event| event.record() < run.session.next_record());
         }
         let kind = subject.violation(run).or_else(|| state_finding(run));
         subject.finding = kind.map(|first| subject.closest(run.session, first, shown));
@@ -44,16 +44,18 @@ impl Subject {
     }
 
     pub fn steps(&self) -> &[KeyEvent] {
-        self.story.as_ref().map_or(&[], |story| &story.events)
+        self.walkthrough.as_ref().map_or(&[], |walkthrough| &walkthrough.events)
     }
 
     /// Returns whether a finding is a violation from before the steps. It stays in the verdict, but
     /// they are not about it.
     pub fn is_earlier(&self, finding: &Finding) -> bool {
-        let Some(story) = self.story.as_ref().filter(|story| !story.events.is_empty()) else {
+        let Some(walkthrough) =
+            self.walkthrough.as_ref().filter(|walkthrough| !walkthrough.events.is_empty())
+        else {
             return false;
         };
-        finding.is_safety() && finding.at < story.occasion.at
+        finding.is_safety() && finding.at < walkthrough.occasion.at
     }
 
     /// Returns the chosen finding in place of `other`, if the two are of one kind.
@@ -65,8 +67,8 @@ impl Subject {
     pub fn question(&self, run: &Assessment<'_>) -> Option<Finding> {
         let current = self.finding.clone().or_else(|| run.abort());
         let current = current.or_else(|| run.main_finding().cloned());
-        // What an earlier fault has done is not part of the story.
-        if current.is_some() || self.story.is_some() {
+        // What an earlier fault has done is not part of the walkthrough.
+        if current.is_some() || self.walkthrough.is_some() {
             return current;
         }
         run.last_failure()
@@ -74,9 +76,9 @@ impl Subject {
             .cloned()
     }
 
-    /// Returns the violation that the story's verdict is about.
+    /// Returns the violation that the walkthrough's verdict is about.
     fn violation<'a>(&self, run: &Assessment<'a>) -> Option<&'a Finding> {
-        if self.story.is_none() || !run.all_findings().any(Finding::is_safety) {
+        if self.walkthrough.is_none() || !run.all_findings().any(Finding::is_safety) {
             return None;
         }
         match Verdict::of(run, None)?.outcome {
@@ -101,7 +103,7 @@ impl Subject {
         alike.insert(if first.is_safety() { 0 } else { alike.len() }, first);
         let mut wanted: Vec<Topic> = self.steps().iter().rev().map(|step| step.topic).collect();
         // Steps that lead to a violation keep it, wherever the picture goes afterwards.
-        if !self.story.as_ref().is_some_and(|story| story.is_unsafe) {
+        if !self.walkthrough.as_ref().is_some_and(|walkthrough| walkthrough.is_unsafe) {
             wanted.extend(shown);
         }
         wanted.dedup();

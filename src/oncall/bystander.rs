@@ -65,7 +65,7 @@ pub(super) fn all(case: &Case, seen: &Telemetry, session: &Session) -> Bystander
     if system != System::Services {
         return found;
     }
-    let faults = case.story.faults.iter().filter(|it| it.kind.class() != Class::FalseAlarm);
+    let faults = case.situation.faults.iter().filter(|it| it.kind.class() != Class::FalseAlarm);
     let faulty: Vec<Node> = faults.flat_map(|it| it.nodes.clone()).collect();
     for at in (case.arrival.now.0..=seen.now.0).step_by(PROBE_TIME.0 as usize).map(Instant) {
         let dashboard = Dashboard { seen, session, faulty: &faulty, at };

@@ -1,6 +1,6 @@
 //! What a plan itself destroyed: data, the quorum or a whole service.
 
-use super::case::situation::Story;
+use super::case::situation::Situation;
 use super::mitigation::{Action, Plan, cured_at, is_spare, works};
 use super::observe::ledger::{Ledger, Stall};
 use super::{Node, System};
@@ -21,48 +21,50 @@ pub(crate) enum Damage {
 }
 
 /// Lists the first damage of each kind. `ledger` is that of a rerun with the plan.
-pub(super) fn of(story: &Story, plan: &Plan, ledger: &Ledger) -> Vec<Damage> {
-    let lost = lost_writes(story.system, plan, ledger);
-    let steps = || (1..=plan.len()).filter_map(|count| of_last(story, &plan[..count], ledger));
+pub(super) fn of(situation: &Situation, plan: &Plan, ledger: &Ledger) -> Vec<Damage> {
+    let lost = lost_writes(situation.system, plan, ledger);
+    let steps = || (1..=plan.len()).filter_map(|count| of_last(situation, &plan[..count], ledger));
     let outage = steps().find(|it| !matches!(it, Damage::RiskedData(_)));
     // A risk matters only while nothing worse has come of it.
     let worst = outage.or_else(|| steps().next().filter(|_| lost == 0));
-    let erased = erases_database(story.system, plan).then_some(Damage::ErasedDatabase);
+    let erased = erases_database(situation.system, plan).then_some(Damage::ErasedDatabase);
     [(lost > 0).then_some(Damage::LostWrites(lost)), erased, worst].into_iter().flatten().collect()
 }
 
-fn of_last(story: &Story, plan: &[(Instant, Action)], ledger: &Ledger) -> Option<Damage> {
+fn of_last(situation: &Situation, plan: &[(Instant, Action)], ledger: &Ledger) -> Option<Damage> {
     let (&(now, action), earlier) = plan.split_last()?;
     let node = action.node().filter(|node| action != Action::Return(*node))?;
-    let (system, was_working) = (story.system, works(story, earlier, node, now));
+    let (system, was_working) = (situation.system, works(situation, earlier, node, now));
     if system == System::Services {
-        return stops_service(story, earlier, (now, action), node)
+        return stops_service(situation, earlier, (now, action), node)
             .then_some(Damage::LostService(node));
     }
-    if is_spare(story, earlier, node, now) {
+    if is_spare(situation, earlier, node, now) {
         return None;
     }
-    let working = system.nodes().filter(|it| works(story, earlier, *it, now)).count();
+    let working = system.nodes().filter(|it| works(situation, earlier, *it, now)).count();
     let stall = ledger.stall_from(now).filter(|_| was_working && working == system.peers_needed());
     let erased = (action == Action::Replace(node)).then_some(Damage::RiskedData(node));
     stall.map(|stall| Damage::LostQuorum(node, stall)).or(erased)
 }
 
 fn stops_service(
-    story: &Story,
+    situation: &Situation,
     earlier: &[(Instant, Action)],
     (now, action): (Instant, Action),
     node: Node,
 ) -> bool {
     let is_faulty = |node: Node| {
-        let mut faults = story.faults.iter().filter(|it| it.needs_repair() && it.nodes == [node]);
+        let mut faults =
+            situation.faults.iter().filter(|it| it.needs_repair() && it.nodes == [node]);
         faults.any(|it| cured_at(earlier, it).is_none_or(|at| now < at))
     };
     // A faulty peer can carry the load through a restart, but not for longer.
-    let is_alone = !is_spare(story, earlier, node, now)
-        || action != Action::Restart(node) && story.system.peers(node).into_iter().all(is_faulty);
+    let is_alone = !is_spare(situation, earlier, node, now)
+        || action != Action::Restart(node)
+            && situation.system.peers(node).into_iter().all(is_faulty);
     // Stopping a faulty instance may be the lesser harm, so there the bad requests decide.
-    is_alone && works(story, earlier, node, now) && !is_faulty(node)
+    is_alone && works(situation, earlier, node, now) && !is_faulty(node)
 }
 
 fn erases_database(system: System, plan: &Plan) -> bool {

@@ -2,7 +2,7 @@
 
 use super::bystander::{self, Bystanders};
 use super::case::fault::Kind;
-use super::case::situation::Story;
+use super::case::situation::Situation;
 use super::case::{Answer, Case};
 use super::follow_up::{self, FollowUp};
 use super::investigation::Investigation;
@@ -53,16 +53,16 @@ pub(crate) struct Debrief {
     played: Option<(Session, Instant)>,
     /// Empty until the debrief is complete.
     pub comparison: Comparison,
-    /// The real story, and then one for each twin.
-    stories: Vec<Story>,
+    /// The real situation, and then one for each twin.
+    situations: Vec<Situation>,
     /// The twins that still looked the same when the learner ended the case.
     twins_left: Vec<(usize, Kind)>,
     /// The candidates, and then the learner's response unless it is one of them. Each has a plan
-    /// for each story, because a step may depend on the effect of an earlier one.
+    /// for each situation, because a step may depend on the effect of an earlier one.
     plans: Vec<Vec<Plan>>,
     candidates: usize,
     own: Option<usize>,
-    /// For each plan in turn, its outcome with each story.
+    /// For each plan in turn, its outcome with each situation.
     reruns: Vec<Outcome>,
 }
 
@@ -70,28 +70,30 @@ impl Debrief {
     /// Marks the diagnoses. Call [`Debrief::step`] until the reruns are done.
     pub fn begin(investigation: &Investigation) -> Debrief {
         let (case, done) = (investigation.case.clone(), &investigation.dashboard);
-        let twins = case.twins().into_iter().map(|(index, kind)| case.story.with_twin(index, kind));
-        let stories: Vec<Story> = [case.story.clone()].into_iter().chain(twins).collect();
-        let mut plans = candidates(&case, &stories);
+        let twins =
+            case.twins().into_iter().map(|(index, kind)| case.situation.with_twin(index, kind));
+        let situations: Vec<Situation> =
+            [case.situation.clone()].into_iter().chain(twins).collect();
+        let mut plans = candidates(&case, &situations);
         let candidates = plans.len();
         let plan = done.is_diagnosed().then_some(&done.actions);
         let custom = plan.filter(|own| plans.iter().all(|it| it[0] != **own));
-        plans.extend(custom.map(|own| vec![own.clone(); stories.len()]));
+        plans.extend(custom.map(|own| vec![own.clone(); situations.len()]));
         let played = completed_at(&done.actions).map(|at| {
-            let scenario = schedule::scenario(&case.story, &done.actions);
-            (Session::new(scenario, case.story.seed), done.telemetry.now.max(at + PROBE_TIME))
+            let scenario = schedule::scenario(&case.situation, &done.actions);
+            (Session::new(scenario, case.situation.seed), done.telemetry.now.max(at + PROBE_TIME))
         });
         Debrief {
             marks: investigation.marks(),
             telemetry: investigation.decision().telemetry(),
-            session: Session::new(case.story.scenario(), case.story.seed),
+            session: Session::new(case.situation.scenario(), case.situation.seed),
             comparison: Comparison::default(),
 
             twins_left: case.twins_left(&done.actions, done.telemetry.now),
             own: plans.iter().position(|it| it.first() == plan),
             reruns: Vec::new(),
             played,
-            stories,
+            situations,
             plans,
             candidates,
             case,
@@ -113,19 +115,19 @@ impl Debrief {
 
     /// Returns the number of reruns done, and of all reruns.
     pub const fn progress(&self) -> (usize, usize) {
-        (self.reruns.len(), self.plans.len() * self.stories.len())
+        (self.reruns.len(), self.plans.len() * self.situations.len())
     }
 
     pub fn step(&mut self) {
-        let (done, count) = (self.reruns.len(), self.stories.len());
+        let (done, count) = (self.reruns.len(), self.situations.len());
         let played = self.played.as_mut().map(|(session, end)| (session, *end));
         let sessions = [Some((&mut self.session, self.telemetry.now)), played];
         let behind = sessions.into_iter().flatten().find(|(session, end)| session.clock() < *end);
         if let Some((session, end)) = behind {
             session.advance_to((session.clock() + SESSION_STEP).min(end), u64::MAX);
         } else if let Some(plans) = self.plans.get(done / count) {
-            let (story, plan) = (&self.stories[done % count], plans[done % count].clone());
-            self.reruns.push(Outcome::of(&self.case, story, plan));
+            let (situation, plan) = (&self.situations[done % count], plans[done % count].clone());
+            self.reruns.push(Outcome::of(&self.case, situation, plan));
         } else {
             // A first action is chosen with every twin possible, and stopping with those that are
             // left. The response is sound if it is so by either measure.
@@ -140,22 +142,22 @@ impl Debrief {
     fn compare(&self, twins: &[(usize, Kind)]) -> Comparison {
         let all = self.case.twins();
         let chosen =
-            || (0..self.stories.len()).filter(|it| *it == 0 || twins.contains(&all[it - 1]));
+            || (0..self.situations.len()).filter(|it| *it == 0 || twins.contains(&all[it - 1]));
         let mean =
             |reruns: &[Outcome]| Outcome::mean(&chosen().map(|it| &reruns[it]).collect::<Vec<_>>());
-        let outcomes: Vec<Outcome> = self.reruns.chunks(self.stories.len()).map(mean).collect();
-        let [full, plain] = runbooks(&self.case.story).map(|steps| {
-            let plan = runbook::plan(&self.case.story, &steps, self.case.solved_at());
+        let outcomes: Vec<Outcome> = self.reruns.chunks(self.situations.len()).map(mean).collect();
+        let [full, plain] = runbooks(&self.case.situation).map(|steps| {
+            let plan = runbook::plan(&self.case.situation, &steps, self.case.solved_at());
             (self.plans.iter().position(|it| it[0] == plan).unwrap_or(0), steps)
         });
         // Stopping the harm is recommended only if the real rerun shows that it does no harm itself.
         let (best, recommended) =
             if self.real(full.0).harms_more(self.real(plain.0)) { plain.clone() } else { full };
-        let stories: Vec<&Story> = chosen().map(|it| &self.stories[it]).collect();
+        let situations: Vec<&Situation> = chosen().map(|it| &self.situations[it]).collect();
         let others =
             Yardsticks { wait: &outcomes[0], best: &outcomes[best], plain: &outcomes[plain.0] };
         let mark = |own: usize| {
-            let mut flaws = response::flaws(&stories, &outcomes[own], &others);
+            let mut flaws = response::flaws(&situations, &outcomes[own], &others);
             let is_unlucky = flaws.is_empty() && self.real(own).harms_more(self.real(0));
             flaws.extend(is_unlucky.then_some(Flaw::Unlucky));
             flaws
@@ -176,12 +178,12 @@ impl Debrief {
 
     /// Lists what the learner's response leaves open or, if nobody played, the recommended one.
     pub fn follow_ups(&self) -> Vec<FollowUp> {
-        follow_up::of(&self.case.story, self.real(self.own.unwrap_or(self.comparison.best)))
+        follow_up::of(&self.case.situation, self.real(self.own.unwrap_or(self.comparison.best)))
     }
 
     /// Returns the outcome of the plan at `index` with the real faults.
     pub fn real(&self, index: usize) -> &Outcome {
-        &self.reruns[index * self.stories.len()]
+        &self.reruns[index * self.situations.len()]
     }
 
     /// Returns whether the plan at `index` is the learner's alone, and not a candidate.
@@ -195,28 +197,28 @@ impl Debrief {
 }
 
 /// Returns the steps for all faults, with and without those that only stop the harm.
-fn runbooks(story: &Story) -> [Vec<Step>; 2] {
-    let faults: Vec<usize> = (0..story.faults.len()).collect();
-    [true, false].map(|stops_harm| runbook::steps(story, &faults, stops_harm))
+fn runbooks(situation: &Situation) -> [Vec<Step>; 2] {
+    let faults: Vec<usize> = (0..situation.faults.len()).collect();
+    [true, false].map(|stops_harm| runbook::steps(situation, &faults, stops_harm))
 }
 
 /// Lists the responses that the debrief compares, with waiting first, each as a plan for each of
-/// `stories`. They begin when the reference procedure has its diagnosis.
-fn candidates(case: &Case, stories: &[Story]) -> Vec<Vec<Plan>> {
-    let (story, start) = (&case.story, case.solved_at());
-    let mut runbooks = [vec![Vec::new()], runbooks(story).into()].concat();
+/// `situations`. They begin when the reference procedure has its diagnosis.
+fn candidates(case: &Case, situations: &[Situation]) -> Vec<Vec<Plan>> {
+    let (situation, start) = (&case.situation, case.solved_at());
+    let mut runbooks = [vec![Vec::new()], runbooks(situation).into()].concat();
     let mut actions = Vec::new();
     if let [Answer { suspect, .. }] = case.answers[..] {
         actions.extend([Action::Restart, Action::Remove, Action::Replace].map(|it| it(suspect)));
     } else {
-        runbooks.extend([0, 1].map(|fault| runbook::steps(story, &[fault], false)));
+        runbooks.extend([0, 1].map(|fault| runbook::steps(situation, &[fault], false)));
     }
-    actions.extend(story.deploy.is_some().then_some(Action::RollBack));
+    actions.extend(situation.deploy.is_some().then_some(Action::RollBack));
     actions.extend([Action::Escalate, Action::Shed]);
     let plans_of = |steps: &Vec<Step>| -> Vec<Plan> {
-        stories.iter().map(|it| runbook::plan(it, steps, start)).collect()
+        situations.iter().map(|it| runbook::plan(it, steps, start)).collect()
     };
-    let single = actions.into_iter().map(|action| vec![vec![(start, action)]; stories.len()]);
+    let single = actions.into_iter().map(|action| vec![vec![(start, action)]; situations.len()]);
     let mut distinct: Vec<Vec<Plan>> = Vec::new();
     for plans in runbooks.iter().map(plans_of).chain(single) {
         if distinct.iter().all(|it| it[0] != plans[0]) {

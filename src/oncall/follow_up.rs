@@ -2,12 +2,12 @@
 
 use super::Node;
 use super::case::fault::{Home, Kind};
-use super::case::situation::Story;
+use super::case::situation::Situation;
 use super::damage::Damage;
 use super::mitigation::{Action, Leftover, includes};
 use super::scoring::Outcome;
 
-/// An index refers to one of the story's faults.
+/// An index refers to one of the situation's faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FollowUp {
     LostWrites,
@@ -22,9 +22,9 @@ pub(crate) enum FollowUp {
     InnocentDeploy,
 }
 
-/// Lists what `outcome`, a rerun of `story`, leaves open, with the most urgent first.
-pub(super) fn of(story: &Story, outcome: &Outcome) -> Vec<FollowUp> {
-    let (left, faults) = (&outcome.left[0], || story.faults.iter().enumerate());
+/// Lists what `outcome`, a rerun of `situation`, leaves open, with the most urgent first.
+pub(super) fn of(situation: &Situation, outcome: &Outcome) -> Vec<FollowUp> {
+    let (left, faults) = (&outcome.left[0], || situation.faults.iter().enumerate());
     let has_lost = outcome
         .damage
         .iter()
@@ -43,7 +43,8 @@ pub(super) fn of(story: &Story, outcome: &Outcome) -> Vec<FollowUp> {
             all.push(FollowUp::Cause(index));
         }
     }
-    let is_innocent = story.deploy.is_some() && faults().all(|(_, it)| it.home != Home::Release);
+    let is_innocent =
+        situation.deploy.is_some() && faults().all(|(_, it)| it.home != Home::Release);
     all.extend(
         (is_innocent && includes(&outcome.plan, Action::RollBack))
             .then_some(FollowUp::InnocentDeploy),

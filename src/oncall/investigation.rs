@@ -148,7 +148,7 @@ impl Investigation {
     }
 
     pub fn probe(&mut self, probe: Probe) -> Result<(), Refusal> {
-        if probe == Probe::Compare && self.case.story.system != System::Store {
+        if probe == Probe::Compare && self.case.situation.system != System::Store {
             return Err(Refusal::NoReplicas);
         }
         if self.dashboard.steps_left == 0 {
@@ -162,11 +162,11 @@ impl Investigation {
 
     /// Carries out an action, and lets time pass if any is left.
     pub fn act(&mut self, action: Action) -> Result<(), Refusal> {
-        let (story, now, done) = (&self.case.story, self.run.now, &self.dashboard);
+        let (situation, now, done) = (&self.case.situation, self.run.now, &self.dashboard);
         let is_repeated =
             |(at, it): &(Instant, Action)| *it == action && (*at == now || action.node().is_none());
         match (action, action.node()) {
-            (Action::RollBack, _) if story.deploy.is_none() => return Err(Refusal::NoDeploy),
+            (Action::RollBack, _) if situation.deploy.is_none() => return Err(Refusal::NoDeploy),
             (_, Some(node)) if done.is_rebuilding(node) => {
                 return Err(Refusal::BeingReplaced(node));
             }
@@ -178,8 +178,8 @@ impl Investigation {
         }
         self.before_acting.get_or_insert_with(|| self.run.clone());
         self.dashboard.actions.push((now, action));
-        self.run.schedule(schedule::inputs_of_last(story, &self.dashboard.actions));
-        if let Some(deploy) = story.deploy.clone().filter(|_| action == Action::RollBack) {
+        self.run.schedule(schedule::inputs_of_last(situation, &self.dashboard.actions));
+        if let Some(deploy) = situation.deploy.clone().filter(|_| action == Action::RollBack) {
             self.run.announce(Deploy { is_rolled_back: true, ..deploy }, now + action.takes());
         }
         if action != Action::Escalate && self.dashboard.has_overtime() {

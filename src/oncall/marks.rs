@@ -80,7 +80,7 @@ fn diagnosis(case: &Case, index: usize, (given, twins): &Given) -> Marked {
     };
     let is_stale = matches!(answer.finding.clue, Clue::WrongReadsOnly { .. });
     let is_located = !class.has_node() || answer.nodes.contains(&node);
-    let is_other = case.story.faults.iter().any(|fault| fault.nodes.contains(&node));
+    let is_other = case.situation.faults.iter().any(|fault| fault.nodes.contains(&node));
     let (mark, reason) = match (matches!(reason, Reason::Definition | Reason::Twin(_)), is_located)
     {
         (true, true) => (Mark::Right, reason),

@@ -2,7 +2,7 @@
 
 use super::Node;
 use super::case::fault::{Fault, Home, Kind};
-use super::case::situation::Story;
+use super::case::situation::Situation;
 use crate::sim::{Instant, Span};
 
 /// How long load shedding stays on.
@@ -33,7 +33,7 @@ pub(crate) enum Action {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Leftover {
     OutOfService(Node),
-    /// The story's fault at this index.
+    /// The situation's fault at this index.
     Fault(usize),
     /// The node no longer forges values, but its copy of the data still differs.
     Corrupt(Node),
@@ -100,30 +100,35 @@ pub(crate) fn includes(plan: &[(Instant, Action)], action: Action) -> bool {
 }
 
 /// Returns whether the node does useful work at `now`, after the actions of `plan`.
-pub(super) fn works(story: &Story, plan: &[(Instant, Action)], node: Node, now: Instant) -> bool {
-    let disables = |fault: &Fault| {
-        fault.nodes.contains(&node)
-            && fault.disables(story.system)
-            && cured_at(plan, fault).is_none_or(|at| now < at)
-    };
-    !is_stopped(plan, node, now) && !story.faults.iter().any(disables)
-}
-
-/// Returns whether enough of the node's peers work at `now` for the system to do without it.
-pub(super) fn is_spare(
-    story: &Story,
+pub(super) fn works(
+    situation: &Situation,
     plan: &[(Instant, Action)],
     node: Node,
     now: Instant,
 ) -> bool {
-    let peers = story.system.peers(node).into_iter();
-    peers.filter(|it| works(story, plan, *it, now)).count() >= story.system.peers_needed()
+    let disables = |fault: &Fault| {
+        fault.nodes.contains(&node)
+            && fault.disables(situation.system)
+            && cured_at(plan, fault).is_none_or(|at| now < at)
+    };
+    !is_stopped(plan, node, now) && !situation.faults.iter().any(disables)
 }
 
-pub(super) fn leftovers(story: &Story, plan: &Plan) -> Vec<Leftover> {
-    let out = story.system.nodes().filter(|node| removed_at(plan, *node).is_some());
+/// Returns whether enough of the node's peers work at `now` for the system to do without it.
+pub(super) fn is_spare(
+    situation: &Situation,
+    plan: &[(Instant, Action)],
+    node: Node,
+    now: Instant,
+) -> bool {
+    let peers = situation.system.peers(node).into_iter();
+    peers.filter(|it| works(situation, plan, *it, now)).count() >= situation.system.peers_needed()
+}
+
+pub(super) fn leftovers(situation: &Situation, plan: &Plan) -> Vec<Leftover> {
+    let out = situation.system.nodes().filter(|node| removed_at(plan, *node).is_some());
     let mut left: Vec<Leftover> = out.map(Leftover::OutOfService).collect();
-    for (index, fault) in story.faults.iter().enumerate().filter(|(_, it)| it.needs_repair()) {
+    for (index, fault) in situation.faults.iter().enumerate().filter(|(_, it)| it.needs_repair()) {
         if cured_at(plan, fault).is_none() {
             left.push(Leftover::Fault(index));
         } else if fault.kind == Kind::ForgesValues

@@ -2,7 +2,7 @@
 
 use super::Node;
 use super::case::fault::{Fault, Home, Kind};
-use super::case::situation::Story;
+use super::case::situation::Situation;
 use super::mitigation::{Action, Plan, cured_at, includes};
 use super::scoring::{Outcome, exceeds};
 use crate::sim::Instant;
@@ -20,7 +20,7 @@ pub(crate) enum Flaw {
     Premature(Node),
     /// This action was aimed at something that was not broken, or that a lesser step repairs.
     Needless(Action),
-    /// The story's fault at this index had to be escalated.
+    /// The situation's fault at this index had to be escalated.
     Unreported(usize),
     /// The recommended response costs clearly less, even with some time to think.
     Slow,
@@ -36,21 +36,27 @@ pub(super) struct Yardsticks<'a> {
     pub plain: &'a Outcome,
 }
 
-/// Lists the flaws of the outcome `own`, from the worst. `stories` are those that it is the mean
+/// Lists the flaws of the outcome `own`, from the worst. `situations` are those that it is the mean
 /// of, with the real one first.
-pub(super) fn flaws(stories: &[&Story], own: &Outcome, others: &Yardsticks<'_>) -> Vec<Flaw> {
-    let (story, plan, Yardsticks { wait, best, plain }) = (stories[0], &own.plan, others);
+pub(super) fn flaws(
+    situations: &[&Situation],
+    own: &Outcome,
+    others: &Yardsticks<'_>,
+) -> Vec<Flaw> {
+    let (situation, plan, Yardsticks { wait, best, plain }) = (situations[0], &own.plan, others);
     let mut flaws = Vec::from_iter((!own.damage.is_empty()).then_some(Flaw::Destructive));
     flaws.extend(own.harms_more(wait).then_some(Flaw::Harmful));
     flaws.extend((own.leftovers() > best.leftovers()).then_some(Flaw::Unfinished));
     let is_complete = flaws.is_empty();
-    flaws.extend(story.faults.iter().find_map(|fault| premature(fault, plan)).map(Flaw::Premature));
-    for (_, action) in plan.iter().filter(|step| !is_justified(stories, plan, **step)) {
+    flaws.extend(
+        situation.faults.iter().find_map(|fault| premature(fault, plan)).map(Flaw::Premature),
+    );
+    for (_, action) in plan.iter().filter(|step| !is_justified(situations, plan, **step)) {
         if !flaws.contains(&Flaw::Needless(*action)) {
             flaws.push(Flaw::Needless(*action));
         }
     }
-    let unreported = story.faults.iter().position(Fault::needs_escalation);
+    let unreported = situation.faults.iter().position(Fault::needs_escalation);
     flaws.extend(unreported.filter(|_| !includes(plan, Action::Escalate)).map(Flaw::Unreported));
     // A prompt repair is not slow, even if it takes another team's time.
     let allowed = best.during.max(plain.during) + wait.in_grace;
@@ -66,8 +72,8 @@ fn premature(fault: &Fault, plan: &Plan) -> Option<Node> {
 }
 
 /// Returns whether an action makes sense with any of the faults that were possible.
-fn is_justified(stories: &[&Story], plan: &Plan, (at, action): (Instant, Action)) -> bool {
-    let mut broken = stories.iter().flat_map(|it| &it.faults).filter(|it| it.needs_repair());
+fn is_justified(situations: &[&Situation], plan: &Plan, (at, action): (Instant, Action)) -> bool {
+    let mut broken = situations.iter().flat_map(|it| &it.faults).filter(|it| it.needs_repair());
     match action {
         // If a node is put back, any mistake lay in taking it out.
         Action::Escalate | Action::Return(_) => true,
@@ -75,7 +81,7 @@ fn is_justified(stories: &[&Story], plan: &Plan, (at, action): (Instant, Action)
         Action::RollBack => broken.next().is_some(),
         Action::Shed => broken.any(|fault| fault.kind == Kind::Surge),
         Action::Replace(node) => {
-            let mut real = stories[0].faults.iter().filter(|it| it.nodes == [node]);
+            let mut real = situations[0].faults.iter().filter(|it| it.nodes == [node]);
             let was_cured = real.any(|it| cured_at(plan, it).is_some_and(|cured| cured < at));
             broken.filter(|it| it.nodes == [node]).any(|fault| {
                 let is_hardware = fault.home == Home::Machine || fault.is_silent();

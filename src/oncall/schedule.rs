@@ -1,7 +1,7 @@
 //! Carries out a plan in the simulator: as inputs to a run, or as a scenario for the lab.
 
 use super::case::fault::{self, Fault, target};
-use super::case::situation::Story;
+use super::case::situation::Situation;
 use super::mitigation::{Action, Plan, SHEDDING_TIME, completed_at, removed_at, works};
 use super::observe::telemetry::before;
 use super::{Node, System};
@@ -46,12 +46,13 @@ fn fault_of(system: System, action: Action) -> Option<FaultSpec> {
 }
 
 /// Returns the faults that carry out the last action of a plan, with their times.
-fn faults_of_last(story: &Story, plan: &[(Instant, Action)]) -> Vec<(Instant, FaultSpec)> {
+fn faults_of_last(situation: &Situation, plan: &[(Instant, Action)]) -> Vec<(Instant, FaultSpec)> {
     let Some((&(now, action), earlier)) = plan.split_last() else { return Vec::new() };
-    let mut faults = Vec::from_iter(fault_of(story.system, action).map(|it| (now + Span(1), it)));
+    let mut faults =
+        Vec::from_iter(fault_of(situation.system, action).map(|it| (now + Span(1), it)));
     // A crash wipes only the disk of a running node. One that is down already is wiped as it starts.
-    if let (Action::Replace(node), System::Store) = (action, story.system)
-        && !works(story, earlier, node, now)
+    if let (Action::Replace(node), System::Store) = (action, situation.system)
+        && !works(situation, earlier, node, now)
     {
         faults.retain(|_| removed_at(earlier, node).is_none());
         let is_held = !faults.is_empty();
@@ -70,47 +71,48 @@ fn wipe(node: Node, down: Span) -> FaultSpec {
 }
 
 /// Returns the changes that carry out the last action of a plan.
-fn changes_of_last(story: &Story, plan: &[(Instant, Action)]) -> Vec<(Instant, Change)> {
+fn changes_of_last(situation: &Situation, plan: &[(Instant, Action)]) -> Vec<(Instant, Change)> {
     let Some((&(now, action), earlier)) = plan.split_last() else { return Vec::new() };
     // A fault's id seeds its random values, so it must be its position in the lab's scenario.
     let first_id = |step: usize| {
-        let injected = (1..=step).map(|count| faults_of_last(story, &plan[..count]).len() as u32);
-        story.fault_count() + injected.sum::<u32>() + 1
+        let injected =
+            (1..=step).map(|count| faults_of_last(situation, &plan[..count]).len() as u32);
+        situation.fault_count() + injected.sum::<u32>() + 1
     };
     let (lasts, mut changes) = ((action == Action::Shed).then_some(SHEDDING_TIME), Vec::new());
-    for (id, (at, spec)) in (first_id(earlier.len())..).zip(faults_of_last(story, plan)) {
+    for (id, (at, spec)) in (first_id(earlier.len())..).zip(faults_of_last(situation, plan)) {
         changes.push((at, Change::Inject { id: FaultId(id), spec, lasts }));
     }
-    if (action, story.system) == (Action::Shed, System::Store) {
+    if (action, situation.system) == (Action::Shed, System::Store) {
         for (at, on) in [(now + Span(1), true), (now + Span(1) + SHEDDING_TIME, false)] {
             changes.extend(SHEDDING_SWITCHES.map(|switch| (at, Change::Set(switch, on))));
         }
     }
     let is_cured =
         |fault: &Fault| action.cures(fault) && !earlier.iter().any(|(_, it)| it.cures(fault));
-    let cured = (0..story.faults.len()).filter(|index| is_cured(&story.faults[*index]));
+    let cured = (0..situation.faults.len()).filter(|index| is_cured(&situation.faults[*index]));
     let latest =
         earlier.iter().rposition(|(_, it)| it.node().is_some() && it.node() == action.node());
     let removal = latest
         .filter(|step| matches!(earlier[*step].1, Action::Remove(_)))
         .map(|step| FaultId(first_id(step)));
     let at = before(now + action.takes(), HEAD_START);
-    let ids = cured.flat_map(|index| story.fault_ids(index)).chain(removal);
+    let ids = cured.flat_map(|index| situation.fault_ids(index)).chain(removal);
     changes.extend(ids.map(|id| (at, Change::Heal(id))));
     changes
 }
 
-pub(super) fn inputs(story: &Story, plan: &Plan) -> Vec<TimedInput> {
-    (1..=plan.len()).flat_map(|count| inputs_of_last(story, &plan[..count])).collect()
+pub(super) fn inputs(situation: &Situation, plan: &Plan) -> Vec<TimedInput> {
+    (1..=plan.len()).flat_map(|count| inputs_of_last(situation, &plan[..count])).collect()
 }
 
-pub(super) fn inputs_of_last(story: &Story, plan: &[(Instant, Action)]) -> Vec<TimedInput> {
+pub(super) fn inputs_of_last(situation: &Situation, plan: &[(Instant, Action)]) -> Vec<TimedInput> {
     let input = |(at, change)| match change {
-        Change::Inject { id, spec, lasts } => injection(story.system, (at, id), &spec, lasts),
+        Change::Inject { id, spec, lasts } => injection(situation.system, (at, id), &spec, lasts),
         Change::Heal(id) => TimedInput { at, input: Input::Heal(id) },
         Change::Set(switch, on) => TimedInput { at, input: Input::Set { switch, on } },
     };
-    changes_of_last(story, plan).into_iter().map(input).collect()
+    changes_of_last(situation, plan).into_iter().map(input).collect()
 }
 
 pub(super) fn injection(
@@ -123,11 +125,11 @@ pub(super) fn injection(
     TimedInput { at, input: Input::Inject(id, plan) }
 }
 
-/// Returns the story's scenario with the plan in it.
-pub(super) fn scenario(story: &Story, plan: &Plan) -> Scenario {
-    let mut scenario = story.scenario();
+/// Returns the situation's scenario with the plan in it.
+pub(super) fn scenario(situation: &Situation, plan: &Plan) -> Scenario {
+    let mut scenario = situation.scenario();
     for step in 1..=plan.len() {
-        for (Instant(at), change) in changes_of_last(story, &plan[..step]) {
+        for (Instant(at), change) in changes_of_last(situation, &plan[..step]) {
             let at = Span(at);
             match change {
                 Change::Inject { id, spec, lasts } => {

@@ -6,7 +6,7 @@
 
 use super::case::Case;
 use super::case::fault::{self, Fault, Kind, target, zone_fault};
-use super::case::situation::Story;
+use super::case::situation::Situation;
 use super::damage::{self, Damage};
 use super::mitigation::{self, Action, Leftover, Plan};
 use super::observe::probe::PROBE_TIME;
@@ -52,18 +52,19 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
-    /// Reruns a case with `story`, which is its own or one that looks the same.
-    pub fn of(case: &Case, story: &Story, plan: Plan) -> Outcome {
-        let (system, mut run) = (story.system, story.branch(&case.prelude, &story.faults));
-        run.schedule(schedule::inputs(story, &plan));
+    /// Reruns a case with `situation`, which is its own or one that looks the same.
+    pub fn of(case: &Case, situation: &Situation, plan: Plan) -> Outcome {
+        let (system, mut run) =
+            (situation.system, situation.branch(&case.prelude, &situation.faults));
+        run.schedule(schedule::inputs(situation, &plan));
         let page = before(case.arrival.now, WINDOW);
-        let (end, left) = (page + INCIDENT_LENGTH, mitigation::leftovers(story, &plan));
-        let (weak, mut resumes) = (weak_nodes(story, &left), end);
+        let (end, left) = (page + INCIDENT_LENGTH, mitigation::leftovers(situation, &plan));
+        let (weak, mut resumes) = (weak_nodes(situation, &left), end);
         if system == System::Store {
-            run.schedule(handover(story, left.contains(&Leftover::Fault(0)), end + SETTLE));
+            run.schedule(handover(situation, left.contains(&Leftover::Fault(0)), end + SETTLE));
             resumes = end + SETTLE + HANDOVER + SETTLE;
             let mut spares =
-                system.nodes_except(&weak).into_iter().filter(|it| *it != story.leader);
+                system.nodes_except(&weak).into_iter().filter(|it| *it != situation.leader);
             let reboot = spares.next().map(|node| fault::restart(system, node, POWER_LOSS));
             run.schedule(reboot.map(|it| injection(system, resumes + SETTLE, &it, None)));
         }
@@ -73,7 +74,7 @@ impl Outcome {
         let outage = zone_fault(zone, Effect::PowerLoss);
         run.schedule([injection(system, resumes + CALM, &outage, Some(POWER_LOSS))]);
         let requests = run.finish(resumes + LOOK_AHEAD);
-        let (bad, damage) = (&requests.bad, damage::of(story, &plan, &requests.ledger));
+        let (bad, damage) = (&requests.bad, damage::of(situation, &plan, &requests.ledger));
         let wrong = Traffic::sum(requests.traffic.iter().take(tick_of(end))).wrong;
         let count = |from, to| {
             bad.iter().filter(|(began, ended)| *ended > from && *began < to).count() as u32
@@ -125,33 +126,33 @@ fn injection(system: System, at: Instant, spec: &FaultSpec, lasts: Option<Span>)
 }
 
 /// Returns the inputs that make the store's first leader win an election, if it is running.
-fn handover(story: &Story, is_faulty: bool, at: Instant) -> Vec<TimedInput> {
-    let others = target(&story.system.nodes_except(&[story.leader]));
+fn handover(situation: &Situation, is_faulty: bool, at: Instant) -> Vec<TimedInput> {
+    let others = target(&situation.system.nodes_except(&[situation.leader]));
     let cut = FaultSpec::ChannelOmission { from: others.clone(), to: others, rate: Rate::ALWAYS };
-    let mut inputs = vec![injection(story.system, at, &cut, Some(HANDOVER))];
+    let mut inputs = vec![injection(situation.system, at, &cut, Some(HANDOVER))];
     // A slow node would be too late with its votes. Real systems transfer the leadership without
     // that race, so the fault is lifted for the election. Network delay returns in two halves,
     // because one long gap in the heartbeats would start another election.
-    let main = &story.faults[0];
+    let main = &situation.faults[0];
     let parts = match main.kind {
         Kind::SlowDisk if is_faulty => 1,
         Kind::SlowNetwork if is_faulty => 2,
         _ => return inputs,
     };
-    inputs.extend(story.fault_ids(0).map(|id| TimedInput { at, input: Input::Heal(id) }));
-    let part = Fault { strength: main.strength / parts, ..main.clone() }.specs(story.system);
+    inputs.extend(situation.fault_ids(0).map(|id| TimedInput { at, input: Input::Heal(id) }));
+    let part = Fault { strength: main.strength / parts, ..main.clone() }.specs(situation.system);
     for index in 0..u64::from(parts) {
         let returns = before(at + HANDOVER, Span::millis(300 * index));
-        inputs.push(injection(story.system, returns, &part[0], None));
+        inputs.push(injection(situation.system, returns, &part[0], None));
     }
     inputs
 }
 
 /// Lists the nodes that are left out of service, or with a fault.
-fn weak_nodes(story: &Story, left: &[Leftover]) -> Vec<Node> {
+fn weak_nodes(situation: &Situation, left: &[Leftover]) -> Vec<Node> {
     let nodes = |it: &Leftover| match *it {
         Leftover::OutOfService(node) => vec![node],
-        Leftover::Fault(index) => story.faults[index].nodes.clone(),
+        Leftover::Fault(index) => situation.faults[index].nodes.clone(),
         Leftover::Corrupt(_) => Vec::new(),
     };
     left.iter().flat_map(nodes).collect()

@@ -70,7 +70,7 @@ type RequestedOps = BTreeMap<(Address, u32), Op>;
 
 fn record(index: u32, line: &str, asked: &mut RequestedOps) -> Record {
     let words: Vec<&str> = line.split_whitespace().collect();
-    let [ms, who, verb, rest @ ..] = &words[..] else { panic!("no story: {line}") };
+    let [ms, who, verb, rest @ ..] = &words[..] else { panic!("not an event: {line}") };
     let who = who.parse::<Address>().map_err(|_| number(&who[1..]) as u32);
     let what = match who {
         Err(fault) if *verb == "injected" => EventKind::Injected(FaultId(fault)),

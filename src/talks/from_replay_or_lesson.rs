@@ -36,8 +36,8 @@ pub fn of_run(replay: &Replay) -> Result<Talk, ReplayError> {
 /// Generates a talk from a lesson, showing the run before and after each question. Tasks between
 /// the questions are completed with their first solution.
 pub fn of_lesson(lesson: &Lesson) -> Talk {
-    if let Some((story, source)) = lesson.story().zip(lesson.story_source()) {
-        return deck::of_story(&story, source);
+    if let Some((course_lesson, source)) = lesson.course_lesson().zip(lesson.course_source()) {
+        return deck::of_lesson(&course_lesson, source);
     }
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
     let (title, goal) = (lesson.title.clone(), lesson.goal.clone());

@@ -255,7 +255,7 @@ fn on_call_observers_cannot_see_the_fault() {
     ];
     const TRUTH: &[&str] = &[
         "Case",
-        "Story",
+        "Situation",
         "Fault",
         "FaultId",
         "FaultSpec",

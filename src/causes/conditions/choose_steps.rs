@@ -178,7 +178,7 @@ fn says_the_same(one: &Fact, other: &Fact) -> bool {
         | (Decided { kind: DecisionKind::ReadsUnsettled, .. }, UnfinishedWrite { .. }, _) => true,
         _ => false,
     };
-    // Elections that a disruptive node forces are sometimes split, which adds nothing to the story.
+    // Elections that a disruptive node forces are sometimes split, which explains nothing more.
     let is_sequel = matches!(
         (&one.kind, &other.kind),
         (

@@ -315,7 +315,7 @@ fn unknown_next(lesson: &Lesson) -> Option<Problem> {
     let is_known = |next: &str| names.clone().any(|it| it == next) || is_file(Path::new(next));
     let next = end.next.as_deref().filter(|it| !is_known(it))?;
     let step = [Field("beats"), Item(lesson.beats.len() - 1)];
-    let outer = if lesson.story_source().is_some() { &[][..] } else { &step };
+    let outer = if lesson.course_source().is_some() { &[][..] } else { &step };
     let what = "a built-in lesson or the absolute path of a file";
     Some(unknown_name_error(&[Field("next")], next, what, names).under(outer))
 }

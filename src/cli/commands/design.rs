@@ -57,7 +57,7 @@ pub fn run(args: &Args, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitC
 
 fn description(brief: &Brief) -> String {
     let mut out =
-        paragraph(&capitalised(&text::titles(brief)[0])) + "\n" + &paragraph(&brief.story);
+        paragraph(&capitalised(&text::titles(brief)[0])) + "\n" + &paragraph(&brief.description);
     out +=
         &definitions(2, &brief.requirements.iter().map(|it| ("must", &it.0)).collect::<Vec<_>>());
     let _ = writeln!(out, "\nOptions, with a budget of {}. The costs are invented.", brief.budget);

@@ -61,7 +61,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         (false, true) => format!("![The system at the start of the talk]({DIAGRAM_FILE})"),
         (false, false) => format!("````text\n{}````", talk_rehearsal::text_of(&system)),
     };
-    let mut deck = talk.story_deck();
+    let mut deck = talk.lesson_deck();
     let context = |(index, step): (usize, &TalkStep)| {
         deck.as_mut()
             .filter(|_| step.asks.is_some())

@@ -11,12 +11,12 @@ use crate::tui::oncall::text::{self, Report};
 
 pub fn answer(debrief: &Debrief, report: &Report, token: &str) -> Value {
     let (case, seen) = (&debrief.case, &debrief.telemetry);
-    let traffic = seen.traffic_since(case.story.onset);
+    let traffic = seen.traffic_since(case.situation.onset);
     json!({
         "case": case.number.get(),
         "level": case.number.level() as u8,
         "system": if seen.system == System::Store { "store" } else { "services" },
-        "onset_us": case.story.onset.0,
+        "onset_us": case.situation.onset.0,
         "page_us": seen.paged_at.0,
         "decision_us": seen.now.0,
         "page": text::alerts(seen.system, &seen.page),
@@ -48,9 +48,9 @@ fn ids(classes: &[Class]) -> Vec<&'static str> {
 fn faults(debrief: &Debrief, report: &Report) -> Vec<Value> {
     let (case, mut faults) = (&debrief.case, Vec::new());
     let names = |nodes: &[Node]| -> Vec<&str> {
-        nodes.iter().map(|node| case.story.system.name(*node)).collect()
+        nodes.iter().map(|node| case.situation.system.name(*node)).collect()
     };
-    for (index, (fault, answer)) in case.story.faults.iter().zip(&case.answers).enumerate() {
+    for (index, (fault, answer)) in case.situation.faults.iter().zip(&case.answers).enumerate() {
         let ruled_out = answer.exclusions.iter().map(|it| ids(&it.classes)).chain([Vec::new()]);
         let evidence = report.evidence[index].iter().zip(ruled_out).map(|(line, classes)| {
             json!({ "text": line.observation, "rules_out": classes, "decisive": line.is_decisive })

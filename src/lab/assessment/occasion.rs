@@ -50,7 +50,7 @@ impl Occasion {
         }
         // A node that returns says most, and the end of a latent fault least.
         let fault = candidates.into_iter().min_by_key(|fault| {
-            // A flipped bit can act after its repair, but the story must not change halfway.
+            // A flipped bit can act after its repair, but the walkthrough must not change halfway.
             let activated = session.fault_history(fault.id).activated;
             let is_latent = activated.is_none_or(|(_, began)| began > at);
             (is_latent, FaultEffect::from_fault(&fault.spec).keeps_harming())

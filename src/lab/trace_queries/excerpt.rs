@@ -233,11 +233,11 @@ impl<'a> Excerpt<'a> {
             EventKind::Withheld { .. } => self.involves(it.id, nodes),
             _ => self.delay(it).is_some() && self.involves(it.id, nodes),
         };
-        let stories = attempts.iter().take(MESSAGES_MAX).map(|it| self.consequences(it, 10));
+        let chains = attempts.iter().take(MESSAGES_MAX).map(|it| self.consequences(it, 10));
         // The attempt that met the most trouble, or the first of several.
-        let story = stories.rev().max_by_key(|it| it.iter().copied().filter(is_trouble).count())?;
-        let pointed = story.iter().copied().find(is_trouble)?.id;
-        self.chosen.extend(story.iter().map(|it| it.id));
+        let chain = chains.rev().max_by_key(|it| it.iter().copied().filter(is_trouble).count())?;
+        let pointed = chain.iter().copied().find(is_trouble)?.id;
+        self.chosen.extend(chain.iter().map(|it| it.id));
         if attempts.len() <= ATTEMPTS_MAX {
             attempts.iter().for_each(|it| self.add_send(it));
         }

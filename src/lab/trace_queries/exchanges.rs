@@ -193,7 +193,7 @@ pub(crate) fn forgers(
         };
         let alters = match **lever {
             FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => false,
-            // An equivocating node tells each peer its own story, but its clients the truth.
+            // An equivocating node tells each peer something else, but its clients the truth.
             FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } => to.is_node(),
             FaultPrimitive::Lie { .. } | FaultPrimitive::Corrupt { .. } => true,
             FaultPrimitive::Content { .. } => true,

@@ -1,4 +1,4 @@
-//! A story inside the released `Lesson` type.
+//! A lesson inside the released `Lesson` type.
 //!
 //! Its source travels as a directive among the `figures`. The steps are its text and questions
 //! without pictures, so that a program that knows only `Lesson` can still list and play it.
@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use super::format::{Beat, Choice};
-use super::{Story, markup};
+use super::{CourseLesson, markup};
 use crate::lab::parse::source_map::Step::Field;
 use crate::lab::scenario::validate::require;
 use crate::lab::{Report, read_ron};
@@ -16,13 +16,13 @@ use crate::lessons::glossary;
 use crate::sim::Span;
 use crate::sim::script::directive::Payload;
 
-pub(crate) fn read(name: &str, text: &str) -> Result<Story, Report> {
-    let mut story: Story = read_ron(name, text)?;
-    let has_sources = !story.sources.is_empty();
+pub(crate) fn read(name: &str, text: &str) -> Result<CourseLesson, Report> {
+    let mut lesson: CourseLesson = read_ron(name, text)?;
+    let has_sources = !lesson.sources.is_empty();
     let cited =
         require(has_sources, &[Field("sources")], "the lesson has no sources", "at least one");
-    story.prepare().and(cited).map_err(|problem| problem.report(name, text))?;
-    Ok(story)
+    lesson.prepare().and(cited).map_err(|problem| problem.report(name, text))?;
+    Ok(lesson)
 }
 
 /// Removes the markup, and escapes what the earlier formats would take for a placeholder.
@@ -65,7 +65,7 @@ fn step(index: usize, beat: &Beat) -> LessonStep {
     })
 }
 
-impl Story {
+impl CourseLesson {
     pub fn into_lesson(self, source: &str) -> Lesson {
         let terms =
             self.terms().into_iter().filter_map(|it| Some(glossary::find(&it)?.name.clone()));
@@ -103,11 +103,11 @@ impl Story {
 
 impl Lesson {
     /// Returns the lesson of format version 3 that this one carries, if any.
-    pub(crate) fn story(&self) -> Option<Arc<Story>> {
-        read(&self.title, self.story_source()?).ok().map(Arc::new)
+    pub(crate) fn course_lesson(&self) -> Option<Arc<CourseLesson>> {
+        read(&self.title, self.course_source()?).ok().map(Arc::new)
     }
 
-    pub(crate) fn story_source(&self) -> Option<&str> {
+    pub(crate) fn course_source(&self) -> Option<&str> {
         Payload::Lesson.unwrap(self.figures.first()?)
     }
 }

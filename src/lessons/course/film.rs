@@ -1,6 +1,6 @@
 //! Records a part of any run as the frames of a lesson's picture.
 
-use super::Story;
+use super::CourseLesson;
 use super::format::Step;
 use super::picture::Picture;
 use super::recorder::Recorder;
@@ -9,11 +9,11 @@ use super::values::Vocabulary;
 use crate::lab::{Seek, Session};
 use crate::sim::{FaultId, Instant};
 
-/// Lists the run's faults so far that the story has a name for.
-fn named_faults(story: &Story, session: &Session) -> Vec<(String, FaultId)> {
+/// Lists the run's faults so far that the lesson has a name for.
+fn named_faults(lesson: &CourseLesson, session: &Session) -> Vec<(String, FaultId)> {
     let mut named = Vec::new();
     for (fault, _) in session.faults() {
-        if let Some((name, _)) = story.faults.iter().find(|(_, spec)| **spec == fault.spec) {
+        if let Some((name, _)) = lesson.faults.iter().find(|(_, spec)| **spec == fault.spec) {
             named.push((name.clone(), fault.id));
         }
     }
@@ -21,18 +21,23 @@ fn named_faults(story: &Story, session: &Session) -> Vec<(String, FaultId)> {
 }
 
 /// Returns the frames from `start` to the run's present, with the cast of `step`.
-pub(crate) fn record(story: &Story, step: &Step, run: &Session, start: Instant) -> Vec<Picture> {
+pub(crate) fn record(
+    lesson: &CourseLesson,
+    step: &Step,
+    run: &Session,
+    start: Instant,
+) -> Vec<Picture> {
     let mut session = run.clone();
     session.seek(Seek::Time(start));
-    let vocabulary = Vocabulary::new(&session, story.faults.keys().cloned().collect());
+    let vocabulary = Vocabulary::new(&session, lesson.faults.keys().cloned().collect());
     let mut recorder = Recorder::new(String::new(), vocabulary);
-    recorder.faults = named_faults(story, &session);
+    recorder.faults = named_faults(lesson, &session);
     // This reads the past, whose messages are not shown.
     recorder.capture(&session, step, None);
     recorder.begin_moves();
     let mut scenes = vec![recorder.capture(&session, step, None)];
     while session.position().moves < run.position().moves && session.step() {
-        recorder.faults = named_faults(story, &session);
+        recorder.faults = named_faults(lesson, &session);
         scenes.push(recorder.capture(&session, step, None));
         scenes.dedup();
     }

@@ -13,7 +13,7 @@ use crate::sim::rng::mix;
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename = "Lesson", deny_unknown_fields)]
-pub(crate) struct Story {
+pub(crate) struct CourseLesson {
     pub version: u32,
     pub title: String,
     #[serde(default)]
@@ -425,7 +425,7 @@ impl Choice {
     }
 }
 
-impl Story {
+impl CourseLesson {
     pub fn beats(&self) -> impl Iterator<Item = (Place, &Beat)> {
         let steps = self.steps.iter().enumerate();
         steps.flat_map(|(k, step)| step.beats.iter().enumerate().map(move |(j, it)| ((k, j), it)))

@@ -3,7 +3,7 @@
 //! A step names its *cast*, and its text comes in *beats* that point at it. `runs` carries out a
 //! beat's moves on real runs, and `recorder` reads each run into a `picture`, which is plain data.
 //! `player` leads a learner through the beats. The released `Lesson` type cannot hold any of this,
-//! so `carrier` wraps a story in one.
+//! so `carrier` wraps a lesson in one.
 
 mod background;
 mod carrier;
@@ -41,4 +41,4 @@ mod values;
 
 pub(crate) use carrier::read;
 pub(crate) use evidence::{doubtful, unfounded, untrue};
-pub(crate) use format::Story;
+pub(crate) use format::CourseLesson;

@@ -1,6 +1,6 @@
 //! The moves of a beat: the sentences of a script, and a few more.
 
-use super::Story;
+use super::CourseLesson;
 use super::claim::Claim;
 use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::Problem;
@@ -32,15 +32,18 @@ pub(super) enum Move {
 
 impl Move {
     /// Reads a move, and the name of the only run that it applies to, as in `paused: wait 1s`.
-    pub fn read<'a>(line: &'a str, story: &Story) -> Result<(Option<&'a str>, Move), Problem> {
+    pub fn read<'a>(
+        line: &'a str,
+        lesson: &CourseLesson,
+    ) -> Result<(Option<&'a str>, Move), Problem> {
         let is_until = |text: &str| text.to_lowercase().starts_with("until ");
         let named = line.split_once(": ").filter(|_| !is_until(line));
         let (run, text) = named.map_or((None, line), |(run, text)| (Some(run), text));
         let fault = |name: &str| {
-            let known = story.faults.keys().map(String::as_str);
+            let known = lesson.faults.keys().map(String::as_str);
             let found = [name, without_full_stop(name)]
                 .into_iter()
-                .find(|it| story.faults.contains_key(*it));
+                .find(|it| lesson.faults.contains_key(*it));
             let wrong = || unknown_name_error(&[], name, "one of the file's `faults`", known);
             found.map(str::to_owned).ok_or_else(wrong)
         };

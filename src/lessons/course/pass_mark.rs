@@ -1,12 +1,12 @@
 //! The number of right answers that a lesson takes.
 
-use super::Story;
+use super::CourseLesson;
 use crate::lessons::tutor::Score;
 
 /// Guessing must pass less often than this.
 const GUESSING_MAX: f64 = 0.1;
 
-impl Story {
+impl CourseLesson {
     /// Returns two thirds of the questions, or more if guessing would reach that too often.
     pub fn pass_mark(&self) -> usize {
         // The chance of guessing at least as many answers as the index.

@@ -25,8 +25,8 @@ fn lesson(scenario: &str, step: &str, moves: &[&str]) -> String {
 }
 
 fn player(text: &str) -> Player {
-    let story = read("mine.ron", text).unwrap_or_else(|report| panic!("{report}"));
-    Player::resume(Arc::new(story), LessonProgress::default())
+    let lesson = read("mine.ron", text).unwrap_or_else(|report| panic!("{report}"));
+    Player::resume(Arc::new(lesson), LessonProgress::default())
 }
 
 /// Returns the scene at the end of each beat.

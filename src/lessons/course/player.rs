@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::Story;
+use super::CourseLesson;
 use super::claim::Claim;
 use super::format::{Beat, Choice, Place, Step, Variant, path};
 use super::markup::Phrase;
@@ -36,7 +36,7 @@ pub(crate) struct Turn {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Player {
-    pub story: Arc<Story>,
+    pub lesson: Arc<CourseLesson>,
     /// The beats so far. Never empty. They are shared, so that a copy of the player is cheap.
     turns: Vec<Arc<Turn>>,
     /// The index of the first turn's beat. A resumed lesson plays earlier ones only if the learner goes back.
@@ -53,38 +53,44 @@ pub(crate) struct Player {
 }
 
 /// Tells the meter how much time `runs` runs will simulate for some moves, after a new `setup` if any.
-fn announce(meter: &Meter, story: &Story, runs: usize, setup: Option<&Step>, moves: &[String]) {
+fn announce(
+    meter: &Meter,
+    lesson: &CourseLesson,
+    runs: usize,
+    setup: Option<&Step>,
+    moves: &[String],
+) {
     let setup = setup.and_then(|step| step.setup.as_deref()).unwrap_or_default();
-    let each = story.length(setup).0 + story.length(moves).0;
+    let each = lesson.length(setup).0 + lesson.length(moves).0;
     meter.expect_time(Span(each * runs.max(1) as u64));
 }
 
 impl Turn {
     /// Plays the beat with this index, which must start a run.
-    fn start(story: &Story, index: usize, meter: &Meter) -> Arc<Turn> {
-        let place = story.beats().nth(index).map_or((0, 0), |(place, _)| place);
-        Arc::new(Turn::new(story, place, None, meter))
+    fn start(lesson: &CourseLesson, index: usize, meter: &Meter) -> Arc<Turn> {
+        let place = lesson.beats().nth(index).map_or((0, 0), |(place, _)| place);
+        Arc::new(Turn::new(lesson, place, None, meter))
     }
 
-    fn new(story: &Story, place: Place, previous: Option<&Turn>, meter: &Meter) -> Turn {
+    fn new(lesson: &CourseLesson, place: Place, previous: Option<&Turn>, meter: &Meter) -> Turn {
         let (index, beat) = place;
-        let step = &story.steps[index];
+        let step = &lesson.steps[index];
         let moves = if let Beat::Say { play, .. } = &step.beats[beat] { &play[..] } else { &[] };
         let (mut after, problem) = match previous {
             Some(previous) if beat > 0 || step.setup.is_none() => {
-                announce(meter, story, previous.after.runs.len(), None, moves);
+                announce(meter, lesson, previous.after.runs.len(), None, moves);
                 (previous.after.clone(), None)
             }
             _ => {
-                announce(meter, story, step.runs.len(), Some(step), moves);
-                Runs::new(story, step, &step.runs, meter)
+                announce(meter, lesson, step.runs.len(), Some(step), moves);
+                Runs::new(lesson, step, &step.runs, meter)
             }
         };
         after.report_to(meter);
         if beat == 0 && previous.is_some() && step.setup.is_none() {
             after.begin_step();
         }
-        let (frames, wrong) = after.play(story, step, moves, &path(place, &[Field("play")]));
+        let (frames, wrong) = after.play(lesson, step, moves, &path(place, &[Field("play")]));
         let setup_problem = problem.map(|it| it.under(&[Field("steps"), Item(index)]));
         let problem = setup_problem.clone().or(wrong);
         let subject = frames[frames.len() - 1].clone();
@@ -124,23 +130,27 @@ impl Turn {
 impl Player {
     /// Starts a lesson after the last decision that `progress` has from the current attempt. After a
     /// failed attempt, it starts on the last page, which offers the retry.
-    pub fn resume(story: Arc<Story>, progress: LessonProgress) -> Player {
-        Player::resume_with(story, progress, Meter::default())
+    pub fn resume(lesson: Arc<CourseLesson>, progress: LessonProgress) -> Player {
+        Player::resume_with(lesson, progress, Meter::default())
     }
 
-    pub fn resume_with(story: Arc<Story>, progress: LessonProgress, meter: Meter) -> Player {
+    pub fn resume_with(
+        lesson: Arc<CourseLesson>,
+        progress: LessonProgress,
+        meter: Meter,
+    ) -> Player {
         let (attempt, answers) = (progress.attempt(), progress.current_answers());
-        let keys = story.beats().filter_map(|(place, beat)| Some((place, beat.key()?)));
+        let keys = lesson.beats().filter_map(|(place, beat)| Some((place, beat.key()?)));
         let last = keys.take_while(|(_, key)| answers.contains_key(key)).last().map(|it| it.0);
-        let answered = story.beats().take_while(|(place, _)| Some(*place) <= last).count();
-        let target = answered.min(story.beats().count() - 1);
-        let first = story.start_of_run(target);
+        let answered = lesson.beats().take_while(|(place, _)| Some(*place) <= last).count();
+        let target = answered.min(lesson.beats().count() - 1);
+        let first = lesson.start_of_run(target);
         meter.count_beats(0, target + 1 - first);
         let mut player = Player {
-            turns: vec![Turn::start(&story, first, &meter)],
+            turns: vec![Turn::start(&lesson, first, &meter)],
             first,
             meter,
-            story,
+            lesson,
             progress,
             attempt,
             answers,
@@ -155,7 +165,7 @@ impl Player {
     /// Goes to the beat with this index, as the earlier answers have left it. Plays only the beats that
     /// share its run.
     fn replay_to(&mut self, target: usize) {
-        let start = self.story.start_of_run(target);
+        let start = self.lesson.start_of_run(target);
         if !(start..=target).contains(&self.index()) {
             self.meter.count_beats(0, target + 1 - start);
             self.begin_at(start);
@@ -168,7 +178,7 @@ impl Player {
 
     /// Forgets all turns, and begins with a beat that starts a run.
     fn begin_at(&mut self, index: usize) {
-        self.turns = vec![Turn::start(&self.story, index, &self.meter)];
+        self.turns = vec![Turn::start(&self.lesson, index, &self.meter)];
         self.first = index;
         self.is_over = false;
     }
@@ -188,7 +198,7 @@ impl Player {
         // The lesson may have had other questions then.
         let is_answered = |it: &Beat| it.key().is_some_and(|key| failed.answers.contains_key(&key));
         if !failed.passes() && failed.missed().iter().all(|it| is_answered(it.0)) {
-            failed.replay_to(self.story.beats().count() - 1);
+            failed.replay_to(self.lesson.beats().count() - 1);
             failed.replay_answer();
             *self = failed;
         }
@@ -216,11 +226,11 @@ impl Player {
     }
 
     /// Goes on with an edited lesson, as near to the same beat as it allows.
-    pub fn revise(&mut self, story: Arc<Story>) {
+    pub fn revise(&mut self, lesson: Arc<CourseLesson>) {
         let place = self.turn().place;
-        let target = story.beats().take_while(|(next, _)| *next <= place).count() - 1;
-        self.story = story;
-        self.begin_at(self.story.start_of_run(target));
+        let target = lesson.beats().take_while(|(next, _)| *next <= place).count() - 1;
+        self.lesson = lesson;
+        self.begin_at(self.lesson.start_of_run(target));
         self.replay_to(target);
     }
 
@@ -230,8 +240,8 @@ impl Player {
 
     /// Plays on to a beat with the right answers, and returns it with its own answer played.
     pub fn solved_turn(&mut self, index: usize) -> &Turn {
-        if index < self.first || self.story.start_of_run(index) > self.index() + 1 {
-            self.begin_at(self.story.start_of_run(index));
+        if index < self.first || self.lesson.start_of_run(index) > self.index() + 1 {
+            self.begin_at(self.lesson.start_of_run(index));
         }
         let start = self.index();
         loop {
@@ -250,7 +260,7 @@ impl Player {
     }
 
     pub fn step(&self) -> &Step {
-        &self.story.steps[self.turn().place.0]
+        &self.lesson.steps[self.turn().place.0]
     }
 
     pub fn beat(&self) -> &Beat {
@@ -259,11 +269,11 @@ impl Player {
 
     /// Returns the number of this beat, from 1, and of all.
     pub fn position(&self) -> (usize, usize) {
-        (self.index() + 1, self.story.beats().count())
+        (self.index() + 1, self.lesson.beats().count())
     }
 
     pub fn following(&self) -> Option<Place> {
-        self.story.beats().nth(self.index() + 1).map(|(place, _)| place)
+        self.lesson.beats().nth(self.index() + 1).map(|(place, _)| place)
     }
 
     /// Returns the first of the runs.
@@ -298,7 +308,7 @@ impl Player {
     fn record(&mut self, answer: Answer) {
         let Some(key) = self.beat().key() else { return };
         if !self.is_retrying {
-            self.progress.lesson = self.story.outline_hash();
+            self.progress.lesson = self.lesson.outline_hash();
             // A wrong action is an experiment, and no reason for a review.
             let right = answer.right || matches!(self.beat(), Beat::Try { .. });
             self.progress.record_answer(self.attempt, &key, &Answer { right, ..answer.clone() });
@@ -308,9 +318,9 @@ impl Player {
 
     /// Plays a choice out. Returns whether it is right.
     fn play(&mut self, index: usize) -> bool {
-        let (story, last) = (self.story.clone(), self.turns.len() - 1);
+        let (lesson, last) = (self.lesson.clone(), self.turns.len() - 1);
         let turn = Arc::make_mut(&mut self.turns[last]);
-        let step = &story.steps[turn.place.0];
+        let step = &lesson.steps[turn.place.0];
         let (beat, mut problem) = (&step.beats[turn.place.1], None);
         turn.after.clone_from(&turn.before);
         turn.after.report_to(&self.meter);
@@ -323,20 +333,20 @@ impl Player {
                         scenario: it.scenario.clone(),
                         ..Variant::default()
                     };
-                    announce(&self.meter, &story, 1, Some(step), &it.play);
-                    (turn.after, problem) = Runs::new(&story, step, &[run], &self.meter);
+                    announce(&self.meter, &lesson, 1, Some(step), &it.play);
+                    (turn.after, problem) = Runs::new(&lesson, step, &[run], &self.meter);
                 } else {
-                    announce(&self.meter, &story, turn.after.runs.len(), None, &it.play);
+                    announce(&self.meter, &lesson, turn.after.runs.len(), None, &it.play);
                 }
                 (&it.play, [&beat.choice_path(index)[..], &[Field("play")]].concat())
             }
             Beat::Ask { play, .. } | Beat::Say { play, .. } => {
-                announce(&self.meter, &story, turn.after.runs.len(), None, play);
+                announce(&self.meter, &lesson, turn.after.runs.len(), None, play);
                 (play, vec![Field("play")])
             }
         };
         (turn.frames, turn.problem) =
-            turn.after.play(&story, step, moves, &path(turn.place, &inside));
+            turn.after.play(&lesson, step, moves, &path(turn.place, &inside));
         turn.problem = problem
             .map(|it| it.under(&[Field("steps"), Item(turn.place.0)]))
             .or(turn.setup_problem.clone())
@@ -383,7 +393,7 @@ impl Player {
 
     /// Goes to the next beat or to the end, unless the learner has yet to decide.
     pub fn next(&mut self) {
-        self.progress.lesson = self.story.outline_hash();
+        self.progress.lesson = self.lesson.outline_hash();
         self.advance();
         if self.is_retrying {
             self.go_to_open_question();
@@ -409,7 +419,7 @@ impl Player {
 
     /// Lists the questions that count and were not answered correctly, each with the option chosen.
     pub fn missed(&self) -> Vec<(&Beat, Option<usize>)> {
-        let scored = self.story.beats().map(|it| it.1).filter(|it| it.is_scored());
+        let scored = self.lesson.beats().map(|it| it.1).filter(|it| it.is_scored());
         let answered = scored.map(|beat| (beat, beat.key().and_then(|it| self.answers.get(&it))));
         let wrong = answered.filter(|(_, answer)| answer.is_none_or(|it| !it.right));
         wrong.map(|(beat, answer)| (beat, answer.and_then(|it| it.choice))).collect()
@@ -438,7 +448,7 @@ impl Player {
 
     /// Returns the number of right answers by which the attempt falls short of the pass mark.
     pub fn shortfall(&self) -> usize {
-        self.story.pass_mark().saturating_sub(self.score().right)
+        self.lesson.pass_mark().saturating_sub(self.score().right)
     }
 
     /// Returns the number of right answers in a row with which the attempt's `retry` ends so far.
@@ -470,7 +480,7 @@ impl Player {
         }
         match self.following() {
             Some(place) => {
-                let turn = Turn::new(&self.story, place, Some(self.turn()), &self.meter);
+                let turn = Turn::new(&self.lesson, place, Some(self.turn()), &self.meter);
                 self.turns.push(Arc::new(turn));
             }
             None => self.is_over = true,
@@ -499,7 +509,7 @@ impl Player {
     }
 
     pub fn score(&self) -> Score {
-        let keys = self.story.beats().filter(|it| it.1.is_scored()).filter_map(|it| it.1.key());
+        let keys = self.lesson.beats().filter(|it| it.1.is_scored()).filter_map(|it| it.1.key());
         let results: Vec<_> =
             keys.map(|key| self.answers.get(&key).is_some_and(|it| it.right)).collect();
         Score { right: results.iter().filter(|it| **it).count(), asked: results.len() }
@@ -510,8 +520,8 @@ impl Player {
     }
 
     /// Calls `visit` with each beat, before and after each of its choices. Goes on from the right one.
-    pub fn visit_all(story: Arc<Story>, visit: &mut dyn FnMut(&Player, &[Player])) {
-        let mut player = Player::resume(story, LessonProgress::default());
+    pub fn visit_all(lesson: Arc<CourseLesson>, visit: &mut dyn FnMut(&Player, &[Player])) {
+        let mut player = Player::resume(lesson, LessonProgress::default());
         while !player.is_over {
             let choose = |index| {
                 let mut player = player.clone();

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::format::{Beat, Choice, Step};
 use super::player::Player;
-use super::{Story, retry_links};
+use super::{CourseLesson, retry_links};
 use crate::lessons::format::{self as released, LessonStep};
 use crate::lessons::tutor::shuffle_options;
 use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary, review_plan};
@@ -85,6 +85,7 @@ pub(crate) fn next_question(name: &str, lesson: &Player) -> Option<Player> {
     let choices = lesson.progress.answers.values().filter_map(|it| it.choice);
     shuffle_options(&mut question, choices.fold(asked as u64, |seed, it| mix(seed) ^ it as u64));
     let steps = vec![Step { beats: vec![beat(&question)?], ..Step::default() }];
-    let story = Story { steps, puzzle: None, question: None, ..Story::clone(&lesson.story) };
-    Some(Player::resume(Arc::new(story), LessonProgress::default()))
+    let course_lesson =
+        CourseLesson { steps, puzzle: None, question: None, ..CourseLesson::clone(&lesson.lesson) };
+    Some(Player::resume(Arc::new(course_lesson), LessonProgress::default()))
 }

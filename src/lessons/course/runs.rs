@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Story;
+use super::CourseLesson;
 use super::claim::Claim;
 use super::evidence::meaningless;
 use super::format::{Beat, Member, Step, Variant};
@@ -45,8 +45,12 @@ pub(super) struct Runs {
     pub runs: Vec<Run>,
 }
 
-pub(super) fn scenario(story: &Story, step: &Step, run: &Variant) -> Result<Scenario, Problem> {
-    let base = run.scenario.as_ref().or(step.scenario.as_ref()).unwrap_or(&story.scenario);
+pub(super) fn scenario(
+    lesson: &CourseLesson,
+    step: &Step,
+    run: &Variant,
+) -> Result<Scenario, Problem> {
+    let base = run.scenario.as_ref().or(step.scenario.as_ref()).unwrap_or(&lesson.scenario);
     let mut all = [&step.with, &run.with].into_iter().filter(|it| !it.is_empty());
     all.try_fold(base.scenario().clone(), |scenario, settings| {
         overrides::set(&scenario, settings).map_err(|wrong| {
@@ -55,7 +59,7 @@ pub(super) fn scenario(story: &Story, step: &Step, run: &Variant) -> Result<Scen
     })
 }
 
-impl Story {
+impl CourseLesson {
     /// Returns the longest time for which these moves let the clock run.
     pub(super) fn length(&self, lines: &[String]) -> Span {
         let length = |line: &String| match Move::read(line, self) {
@@ -136,7 +140,7 @@ impl Run {
         }
     }
 
-    fn begin(&mut self, story: &Story, it: Move) -> Result<(), Problem> {
+    fn begin(&mut self, lesson: &CourseLesson, it: Move) -> Result<(), Problem> {
         if !matches!(it, Move::Run(_) | Move::Show(_)) {
             self.leave_stored_run();
         }
@@ -156,7 +160,7 @@ impl Run {
                 self.running = from_now(self.clock(), span);
             }
             Move::Inject(name, heal_after) => {
-                let fault = resolve_targets(self.session.scenario(), &story.faults[&name]);
+                let fault = resolve_targets(self.session.scenario(), &lesson.faults[&name]);
                 let planned = PlannedFault {
                     id: name.clone(),
                     at: Span::ZERO,
@@ -240,7 +244,7 @@ impl Run {
     /// Adds the index of each move that does something in this run to `acted`.
     fn play(
         &mut self,
-        (story, step): (&Story, &Step),
+        (lesson, step): (&CourseLesson, &Step),
         lines: &[String],
         scenes: &mut Vec<Scene>,
         acted: &mut BTreeSet<usize>,
@@ -248,7 +252,7 @@ impl Run {
         let mut is_under_way = false;
         for (index, line) in lines.iter().enumerate() {
             let here = |problem: Problem| Problem { path: vec![Item(index)], ..problem };
-            let (only, it) = Move::read(line, story).map_err(here)?;
+            let (only, it) = Move::read(line, lesson).map_err(here)?;
             match it {
                 _ if only.is_some_and(|name| name != self.recorder.title) => {}
                 Move::Until(claims) => {
@@ -263,7 +267,7 @@ impl Run {
                     acted.extend((!self.is_idle(&it)).then_some(index));
                     // After an `until`, the messages that are still in flight wait for the next move.
                     is_under_way = !matches!(it, Move::Show(_));
-                    self.begin(story, it).map_err(here)?;
+                    self.begin(lesson, it).map_err(here)?;
                 }
             }
         }
@@ -283,18 +287,18 @@ impl Run {
 impl Runs {
     /// Starts the runs of a step, with the clock stopped, and plays its setup unseen.
     pub fn new(
-        story: &Story,
+        lesson: &CourseLesson,
         step: &Step,
         runs: &[Variant],
         meter: &Meter,
     ) -> (Runs, Option<Problem>) {
         let start = |run: &Variant| {
-            let scenario = scenario(story, step, run).expect("reading the lesson has tried this");
-            let seed = step.seed.unwrap_or(story.seed);
+            let scenario = scenario(lesson, step, run).expect("reading the lesson has tried this");
+            let seed = step.seed.unwrap_or(lesson.seed);
             let stored = incidents::of(&scenario).and_then(|it| it.stored_run(&scenario, seed));
             let (session, stored) =
                 (Session::new(scenario, seed).in_lesson(), stored.map(|it| (it, Instant::ZERO)));
-            let vocabulary = Vocabulary::new(&session, story.faults.keys().cloned().collect());
+            let vocabulary = Vocabulary::new(&session, lesson.faults.keys().cloned().collect());
             let mut run = Run {
                 recorder: Recorder::new(run.name.clone(), vocabulary),
                 session,
@@ -313,9 +317,9 @@ impl Runs {
         let runs = if runs.is_empty() { &only } else { runs };
         let mut all = Runs { runs: runs.iter().map(start).collect() };
         let setup = step.setup.as_deref().unwrap_or_default();
-        let (_, failed, idle) = all.record(story, step, setup);
+        let (_, failed, idle) = all.record(lesson, step, setup);
         // What follows a `show` stays in the picture.
-        if !setup.iter().any(|it| matches!(Move::read(it, story), Ok((_, Move::Show(_))))) {
+        if !setup.iter().any(|it| matches!(Move::read(it, lesson), Ok((_, Move::Show(_))))) {
             all.begin_step();
         }
         (all, failed.or(idle.filter(|_| is_own)).map(|it| it.under(&[Field("setup")])))
@@ -336,19 +340,19 @@ impl Runs {
     /// Plays the moves at `path`. Returns at least one frame, and the first thing that went wrong.
     pub fn play(
         &mut self,
-        story: &Story,
+        lesson: &CourseLesson,
         step: &Step,
         lines: &[String],
         path: &[PathStep],
     ) -> (Vec<Picture>, Option<Problem>) {
-        let (recordings, failed, idle) = self.record(story, step, lines);
+        let (recordings, failed, idle) = self.record(lesson, step, lines);
         (frames(step, &recordings), failed.or(idle).map(|it| it.under(path)))
     }
 
     /// Returns the scenes of each run, the first move that failed, and the first that no run needed.
     fn record(
         &mut self,
-        story: &Story,
+        lesson: &CourseLesson,
         step: &Step,
         lines: &[String],
     ) -> (Vec<Vec<Scene>>, Option<Problem>, Option<Problem>) {
@@ -358,16 +362,16 @@ impl Runs {
                 run.recorder.begin_moves();
             }
             let mut scenes = vec![run.capture(step)];
-            failed = failed.or(run.play((story, step), lines, &mut scenes, &mut acted).err());
+            failed = failed.or(run.play((lesson, step), lines, &mut scenes, &mut acted).err());
             recordings.push(scenes);
         }
         let idle = (0..lines.len()).find(|index| !acted.contains(index));
-        (recordings, failed, idle.map(|it| self.idle_move(story, &lines[it]).under(&[Item(it)])))
+        (recordings, failed, idle.map(|it| self.idle_move(lesson, &lines[it]).under(&[Item(it)])))
     }
 
-    fn idle_move(&self, story: &Story, line: &str) -> Problem {
+    fn idle_move(&self, lesson: &CourseLesson, line: &str) -> Problem {
         let runs = self.runs.iter().map(|it| &*it.recorder.title).filter(|it| !it.is_empty());
-        match Move::read(line, story) {
+        match Move::read(line, lesson) {
             Ok((Some(name), _)) if !runs.clone().any(|it| it == name) => {
                 unknown_name_error(&[], name, "the name of one of the step's `runs`", runs)
             }

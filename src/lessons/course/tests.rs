@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::format::{Beat, Choice};
 use super::player::Player;
 use super::retry_links::{LINKS, same_point};
-use super::{Story, markup, read, retry, runs};
+use super::{CourseLesson, markup, read, retry, runs};
 
 use crate::lab::scenario::overrides;
 use crate::lab::{RunCommand, Session};
@@ -19,16 +19,16 @@ use crate::lessons::{
 use crate::lessons::{GUIDED_CASE, TASKS, find, glossary};
 use crate::sim::{Address, Instant, Span};
 
-fn story(name: &str, text: &str) -> Arc<Story> {
+fn course_lesson(name: &str, text: &str) -> Arc<CourseLesson> {
     Arc::new(read(name, text).unwrap_or_else(|report| panic!("{report}")))
 }
 
-fn course() -> Vec<Arc<Story>> {
-    LESSONS[..COURSE].iter().map(|(name, text)| story(name, text)).collect()
+fn course() -> Vec<Arc<CourseLesson>> {
+    LESSONS[..COURSE].iter().map(|(name, text)| course_lesson(name, text)).collect()
 }
 
 fn template(progress: LessonProgress) -> Player {
-    Player::resume(story("start.ron", START), progress)
+    Player::resume(course_lesson("start.ron", START), progress)
 }
 
 fn finish(player: &mut Player, knows: bool) {
@@ -125,7 +125,7 @@ fn ticks_and_review_dates_from_the_earlier_course_survive() {
         let due = review_plan::due(&saved, u32::MAX);
         for (name, text) in &LESSONS[..COURSE] {
             let Some(kept) = saved.get_mut(*name) else { continue };
-            let mut player = Player::resume(story(name, text), kept.clone());
+            let mut player = Player::resume(course_lesson(name, text), kept.clone());
             assert_eq!(player.progress, *kept, "{name}");
             finish(&mut player, false);
             let now = player.progress;
@@ -169,18 +169,21 @@ fn every_exercise_is_offered_once_its_terms_are_taught() {
     let taught: Vec<Vec<&str>> =
         course().iter().map(|it| it.terms().iter().filter_map(|it| name(it)).collect()).collect();
     let mut offered = BTreeSet::new();
-    for (index, story) in course().iter().enumerate() {
+    for (index, course_lesson) in course().iter().enumerate() {
         let (known, later) = taught.split_at(index + 1);
         let is_early = |it: &&str| later.concat().contains(it) && !known.concat().contains(it);
-        for exercise in story.exercises.iter().map(String::as_str).chain([TASKS[index]]) {
+        for exercise in course_lesson.exercises.iter().map(String::as_str).chain([TASKS[index]]) {
             let lesson = find(exercise).expect("it is built in").expect("it is valid");
             let Some(LessonStep::End(end)) = lesson.beats.last() else { panic!("{exercise}") };
             let early: Vec<_> =
                 end.terms.iter().filter_map(|it| name(it)).filter(is_early).collect();
-            assert!(early.is_empty(), "{exercise} after {}: {early:?}", story.title);
+            assert!(early.is_empty(), "{exercise} after {}: {early:?}", course_lesson.title);
             let next = after_exercise(exercise).expect("the course goes on");
             let following = LESSONS[..COURSE].get(index + 1).map_or(GUIDED_CASE, |it| it.0);
-            assert!(next == following || story.exercises.iter().any(|it| it == next), "{next}");
+            assert!(
+                next == following || course_lesson.exercises.iter().any(|it| it == next),
+                "{next}"
+            );
             offered.insert(exercise.to_owned());
         }
     }
@@ -230,7 +233,7 @@ fn a_retry_asks_only_the_missed_questions_and_counts_as_an_attempt() {
         }
         asked
     };
-    let mut player = Player::resume(story("quiz.ron", QUIZ), LessonProgress::default());
+    let mut player = Player::resume(course_lesson("quiz.ron", QUIZ), LessonProgress::default());
     answer(&mut player, &["Guess?", "B?", "C?"]);
     let missed: Vec<_> = player.missed().iter().map(|(beat, it)| (beat.text(), *it)).collect();
     assert_eq!(missed, [("B?".to_owned(), Some(1)), ("C?".to_owned(), Some(1))]);
@@ -276,8 +279,8 @@ fn no_rule_about_the_options_alone_predicts_the_answer() {
 #[ignore = "slow"]
 fn no_rule_about_the_actions_alone_solves_the_tasks() {
     let mut tasks = Vec::new();
-    for story in course() {
-        Player::visit_all(story, &mut |open, outcomes| {
+    for course_lesson in course() {
+        Player::visit_all(course_lesson, &mut |open, outcomes| {
             let Beat::Try { actions, .. } = open.beat() else { return };
             let choices = actions.iter().zip(outcomes).map(|(action, played)| {
                 let kind = if played.turn().chosen[0].1 { Choice::Right } else { Choice::Wrong };
@@ -294,12 +297,12 @@ fn no_rule_about_the_actions_alone_solves_the_tasks() {
 fn each_lesson_has_five_retry_questions_that_no_rule_predicts() {
     let (mut all, mut repeats) = (Vec::new(), Vec::new());
     let course = course();
-    for (((name, _), story), knows) in
+    for (((name, _), course_lesson), knows) in
         LESSONS.iter().zip(&course).flat_map(|it| [(it, false), (it, true)])
     {
         let mut lesson = template(LessonProgress::default());
         finish(&mut lesson, knows);
-        let mut texts: BTreeSet<String> = story.beats().map(|it| it.1.text()).collect();
+        let mut texts: BTreeSet<String> = course_lesson.beats().map(|it| it.1.text()).collect();
         for _ in 0..5 {
             let question = retry::next_question(name, &lesson).expect(name);
             let Beat::Ask { options, .. } = question.beat() else { panic!("{name}") };
@@ -313,24 +316,24 @@ fn each_lesson_has_five_retry_questions_that_no_rule_predicts() {
 }
 
 /// Returns a player in whose attempt only these questions were missed.
-fn having_missed(story: &Arc<Story>, missed: &[&Beat]) -> Player {
+fn having_missed(course_lesson: &Arc<CourseLesson>, missed: &[&Beat]) -> Player {
     let mut progress = LessonProgress::default();
-    for (_, beat) in story.beats().filter(|(_, beat)| beat.is_scored()) {
+    for (_, beat) in course_lesson.beats().filter(|(_, beat)| beat.is_scored()) {
         let answer = Answer { right: !missed.contains(&beat), ..Answer::default() };
         progress.record_answer(1, &beat.key().expect("it is a question"), &answer);
     }
-    Player::resume(story.clone(), progress)
+    Player::resume(course_lesson.clone(), progress)
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_retry_starts_with_the_point_that_was_missed() {
     let mut scored = 0;
-    for ((name, _), story) in LESSONS.iter().zip(course()) {
-        for (_, beat) in story.beats().filter(|(_, beat)| beat.is_scored()) {
+    for ((name, _), course_lesson) in LESSONS.iter().zip(course()) {
+        for (_, beat) in course_lesson.beats().filter(|(_, beat)| beat.is_scored()) {
             let linked = same_point(name, beat);
             assert!(!linked.is_empty(), "{name} has no link for {}", beat.text());
-            let mut lesson = having_missed(&story, &[beat]);
+            let mut lesson = having_missed(&course_lesson, &[beat]);
             for expected in linked {
                 let question = retry::next_question(name, &lesson).expect(name);
                 let Beat::Ask { name: asked, .. } = question.beat() else { panic!("{name}") };
@@ -346,10 +349,10 @@ fn a_retry_starts_with_the_point_that_was_missed() {
 #[test]
 fn a_retry_asks_about_each_missed_point_before_it_returns_to_one() {
     let (name, text) = LESSONS[5];
-    let story = story(name, text);
-    let scored = story.beats().map(|(_, beat)| beat).filter(|beat| beat.is_scored());
+    let course_lesson = course_lesson(name, text);
+    let scored = course_lesson.beats().map(|(_, beat)| beat).filter(|beat| beat.is_scored());
     let missed: Vec<&Beat> = scored.skip(1).collect();
-    let questions = retry::questions(name, &having_missed(&story, &missed));
+    let questions = retry::questions(name, &having_missed(&course_lesson, &missed));
     let names: Vec<&str> = questions.into_iter().map(LessonStep::name).collect();
     assert_eq!(names[..4], ["06-tcp", "06-between", "06-count", "06-name-the-class"]);
     assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
@@ -358,9 +361,9 @@ fn a_retry_asks_about_each_missed_point_before_it_returns_to_one() {
 #[test]
 fn every_reply_teaches_the_change_that_undoes_itself() {
     let (name, text) = LESSONS[COURSE - 1];
-    let story = story(name, text);
+    let course_lesson = course_lesson(name, text);
     let asks = |beat: &&Beat| beat.key().is_some_and(|key| key == "beat:prevent");
-    let beat = story.beats().map(|(_, beat)| beat).find(asks).expect("the lesson asks it");
+    let beat = course_lesson.beats().map(|(_, beat)| beat).find(asks).expect("the lesson asks it");
     for (choice, reply) in beat.choices() {
         assert!(reply.contains("undo a change by themselves"), "{choice}");
     }
@@ -381,16 +384,16 @@ fn all_options_of_a_question_give_a_reason_or_none_does() {
 
 #[test]
 fn fewer_than_a_tenth_of_all_answer_sheets_pass_a_lesson() {
-    for story in course() {
+    for course_lesson in course() {
         let mut scores = vec![0];
-        for (_, beat) in story.beats().filter(|it| it.1.is_scored()) {
+        for (_, beat) in course_lesson.beats().filter(|it| it.1.is_scored()) {
             let Beat::Ask { options, .. } = beat else { continue };
             let extended = |score| options.iter().map(move |it| score + usize::from(it.is_right()));
             scores = scores.into_iter().flat_map(extended).collect();
         }
-        let passes = scores.iter().filter(|it| **it >= story.pass_mark()).count();
-        println!("{}: {passes} of {}", story.title, scores.len());
-        assert!(passes > 0 && 10 * passes < scores.len(), "{}", story.title);
+        let passes = scores.iter().filter(|it| **it >= course_lesson.pass_mark()).count();
+        println!("{}: {passes} of {}", course_lesson.title, scores.len());
+        assert!(passes > 0 && 10 * passes < scores.len(), "{}", course_lesson.title);
     }
 }
 
@@ -403,11 +406,11 @@ fn cards_keep_their_seats_within_a_run() {
             [step.seats[0].split_whitespace().count(), step.seats.len()].map(|it| it.max(2) - 1);
         Some((100 * usize::from(x) / last[0], 100 * usize::from(y) / last[1]))
     };
-    for story in course() {
-        for run in story.steps.chunk_by(|_, next| next.setup.is_none()) {
+    for course_lesson in course() {
+        for run in course_lesson.steps.chunk_by(|_, next| next.setup.is_none()) {
             for id in run.iter().flat_map(|it| &it.seats).flat_map(|it| it.split_whitespace()) {
                 let places: BTreeSet<_> = run.iter().filter_map(|it| place(it, id)).collect();
-                assert!(id == "." || places.len() == 1, "{}: {id}", story.title);
+                assert!(id == "." || places.len() == 1, "{}: {id}", course_lesson.title);
             }
         }
     }
@@ -463,9 +466,9 @@ fn a_claim_with_a_tables_former_letter_passes_with_a_warning() {
         )
     };
     for (lock, is_true, warnings) in [("b1", true, 0), ("A", true, 1), ("B", false, 0)] {
-        let story = story("mine.ron", &lesson(lock));
-        assert_eq!(story.lint().is_empty(), is_true, "{lock}: {:?}", story.lint());
-        assert_eq!(super::usage::Usage::of(story).warnings().len(), warnings, "{lock}");
+        let course_lesson = course_lesson("mine.ron", &lesson(lock));
+        assert_eq!(course_lesson.lint().is_empty(), is_true, "{lock}: {:?}", course_lesson.lint());
+        assert_eq!(super::usage::Usage::of(course_lesson).warnings().len(), warnings, "{lock}");
     }
 }
 

@@ -1,9 +1,9 @@
-//! Finds the members, parts and names of a story that no run of it ever shows.
+//! Finds the members, parts and names of a lesson that no run of it ever shows.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::Story;
+use super::CourseLesson;
 use super::claim::Claim;
 use super::conditions::message_words;
 use super::evidence::{doubtful, is_target, meaningless};
@@ -44,10 +44,10 @@ struct Seen {
     members: Vec<(Address, Checked)>,
 }
 
-/// What a story has shown so far.
+/// What a lesson has shown so far.
 #[derive(Debug)]
 pub(crate) struct Usage {
-    story: Arc<Story>,
+    lesson: Arc<CourseLesson>,
     steps: Vec<Seen>,
     labels: BTreeSet<String>,
     /// What the texts may not mean as it is shown.
@@ -267,20 +267,20 @@ impl Seen {
 }
 
 impl Usage {
-    pub fn new(story: Arc<Story>) -> Usage {
+    pub fn new(lesson: Arc<CourseLesson>) -> Usage {
         Usage {
-            steps: vec![Seen::default(); story.steps.len()],
-            story,
+            steps: vec![Seen::default(); lesson.steps.len()],
+            lesson,
             labels: BTreeSet::new(),
             doubtful: Vec::new(),
             pointing_choices: Vec::new(),
         }
     }
 
-    /// Plays a whole story.
-    pub fn of(story: Arc<Story>) -> Usage {
-        let mut usage = Usage::new(story.clone());
-        Player::visit_all(story, &mut |open, outcomes| usage.observe(open, outcomes));
+    /// Plays a whole lesson.
+    pub fn of(lesson: Arc<CourseLesson>) -> Usage {
+        let mut usage = Usage::new(lesson.clone());
+        Player::visit_all(lesson, &mut |open, outcomes| usage.observe(open, outcomes));
         usage
     }
 
@@ -321,7 +321,7 @@ impl Usage {
     /// slide inherits the cast and the names of the one before it.
     fn series(&self, share: fn(&Step, &Step) -> bool) -> Vec<(usize, &Step, Seen)> {
         let (mut first, mut all) = (0, Vec::new());
-        for steps in self.story.steps.chunk_by(share) {
+        for steps in self.lesson.steps.chunk_by(share) {
             let seen = self.steps[first..][..steps.len()].iter().fold(Seen::default(), Seen::join);
             all.push((first, &steps[0], seen));
             first += steps.len();
@@ -350,13 +350,13 @@ impl Usage {
             for (index, (_, conditions)) in step.chain.iter().enumerate() {
                 let path = [Field("steps"), Item(first), Field("chain"), Item(index)];
                 let names = Claim::all(conditions).into_iter().filter(|it| !it.has_test());
-                let mut names = names.filter(|it| !self.story.faults.contains_key(&it.target));
+                let mut names = names.filter(|it| !self.lesson.faults.contains_key(&it.target));
                 let checked = names.try_for_each(|it| seen.check_property(&it.target));
                 let wrong = checked.and(seen.check_conditions(conditions)).err();
                 problems.extend(wrong.map(|it| it.under(&path)));
             }
         }
-        for (index, (step, seen)) in self.story.steps.iter().zip(&self.steps).enumerate() {
+        for (index, (step, seen)) in self.lesson.steps.iter().zip(&self.steps).enumerate() {
             let path = [Field("steps"), Item(index), Field("seats")];
             problems.extend(seen.check_seats(step).err().map(|it| it.under(&path)));
         }
@@ -366,7 +366,7 @@ impl Usage {
     fn unused_names(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
         for (first, step, mut seen) in self.series(|a, b| a.names == b.names) {
-            let steps = self.story.steps[first..].iter().take_while(|it| it.names == step.names);
+            let steps = self.lesson.steps[first..].iter().take_while(|it| it.names == step.names);
             for member in steps.flat_map(|it| &it.cast) {
                 match member {
                     Member::Chain { error, failure } => {
@@ -411,7 +411,7 @@ impl Usage {
                 _ => {}
             }
         }
-        problems.extend(self.story.faults.keys().filter(|it| !injected.contains(*it)).map(
+        problems.extend(self.lesson.faults.keys().filter(|it| !injected.contains(*it)).map(
             |name| {
                 let message = format!("no move injects the fault `{name}`");
                 Problem::at(&[Field("faults")], message, format!("`inject {name}`"))
@@ -422,7 +422,7 @@ impl Usage {
 
     /// Lists the pointers in a lesson's plain texts. In a talk, the answers of a poll can point.
     pub fn misplaced_pointers(&self) -> Vec<Problem> {
-        let Story { goal, question, puzzle, takeaway, .. } = &*self.story;
+        let CourseLesson { goal, question, puzzle, takeaway, .. } = &*self.lesson;
         let texts = [Some(goal), question.as_ref(), puzzle.as_ref(), takeaway.as_ref()];
         let plain = ["goal", "question", "puzzle", "takeaway"].into_iter().zip(texts);
         let found = plain.filter_map(|(field, text)| {
@@ -442,12 +442,12 @@ impl Usage {
     }
 
     fn moves(&self) -> impl Iterator<Item = Move> {
-        let played = self.story.beats().flat_map(|(_, beat)| match beat {
+        let played = self.lesson.beats().flat_map(|(_, beat)| match beat {
             Beat::Say { play, .. } | Beat::Ask { play, .. } => vec![play],
             Beat::Try { actions, .. } => actions.iter().map(|it| &it.play).collect(),
         });
-        let lines = self.story.steps.iter().flat_map(|it| &it.setup).chain(played).flatten();
-        lines.filter_map(|line| Some(Move::read(line, &self.story).ok()?.1))
+        let lines = self.lesson.steps.iter().flat_map(|it| &it.setup).chain(played).flatten();
+        lines.filter_map(|line| Some(Move::read(line, &self.lesson).ok()?.1))
     }
 }
 

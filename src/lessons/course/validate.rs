@@ -11,7 +11,7 @@ use super::moves::Move;
 use super::player::Player;
 use super::services;
 use super::usage::Usage;
-use super::{Story, runs};
+use super::{CourseLesson, runs};
 use crate::experiments::tolerance::{classes, protocols};
 use crate::incidents;
 use crate::incidents::Element;
@@ -142,7 +142,7 @@ fn check_member(member: &Member, scenario: &Scenario) -> Checked {
 }
 
 /// Checks what the last page offers.
-fn check_offers(story: &Story) -> Checked {
+fn check_offers(lesson: &CourseLesson) -> Checked {
     let check = |field, names: &[String], what, known: Vec<&str>| {
         let Some(index) = names.iter().position(|it| !known.contains(&&**it)) else {
             return Ok(());
@@ -150,12 +150,12 @@ fn check_offers(story: &Story) -> Checked {
         Err(unknown_name_error(&[Field(field), Item(index)], &names[index], what, known))
     };
     let names = |all: &[(&'static str, &str)]| all.iter().map(|it| it.0).collect();
-    check("exercises", &story.exercises, "a built-in exercise", names(&LESSONS[COURSE..]))?;
-    check("moments", &story.moments, "a textbook moment", names(MOMENTS))?;
-    let count = story.exercises.len() + story.moments.len();
+    check("exercises", &lesson.exercises, "a built-in exercise", names(&LESSONS[COURSE..]))?;
+    check("moments", &lesson.moments, "a textbook moment", names(MOMENTS))?;
+    let count = lesson.exercises.len() + lesson.moments.len();
     let message = format!("there are {count} exercises and moments");
     require(count <= OFFERS_MAX, &[Field("exercises")], message, format!("at most {OFFERS_MAX}"))?;
-    match story.incident.as_deref().filter(|it| incidents::find(it).is_none()) {
+    match lesson.incident.as_deref().filter(|it| incidents::find(it).is_none()) {
         Some(name) => {
             let known = incidents::names();
             Err(unknown_name_error(&[Field("incident")], name, "a built-in incident", known))
@@ -185,7 +185,7 @@ fn check_counts(step: &Step) -> Checked {
 }
 
 /// Checks a step. `scenarios` are those of the runs before it, and become those of its own.
-fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Checked {
+fn check_step(lesson: &CourseLesson, step: &Step, scenarios: &mut Vec<Scenario>) -> Checked {
     check_counts(step)?;
     let is_new = step.setup.is_some() || scenarios.is_empty();
     let is_changed = step.scenario.is_some()
@@ -202,11 +202,11 @@ fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Chec
         let only = [Variant::default()];
         let runs = if step.runs.is_empty() { &only[..] } else { &step.runs };
         *scenarios =
-            runs.iter().map(|run| runs::scenario(story, step, run)).collect::<Result<_, _>>()?;
+            runs.iter().map(|run| runs::scenario(lesson, step, run)).collect::<Result<_, _>>()?;
     }
     let check_moves = |lines: &[String], outer: &[PathStep]| {
         lines.iter().enumerate().try_for_each(|(index, line)| {
-            Move::read(line, story)
+            Move::read(line, lesson)
                 .map(drop)
                 .map_err(|it| it.under(&[outer, &[Item(index)]].concat()))
         })
@@ -237,8 +237,9 @@ fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Chec
                         ..Variant::default()
                     };
                     if run != Variant::default() {
-                        scenarios
-                            .push(runs::scenario(story, step, &run).map_err(|it| it.under(&here))?);
+                        scenarios.push(
+                            runs::scenario(lesson, step, &run).map_err(|it| it.under(&here))?,
+                        );
                     }
                 }
             }
@@ -251,7 +252,7 @@ fn check_step(story: &Story, step: &Step, scenarios: &mut Vec<Scenario>) -> Chec
     Ok(())
 }
 
-impl Story {
+impl CourseLesson {
     /// Puts the named scenarios in place, and refuses a lesson that could not be played.
     pub fn prepare(&mut self) -> Checked {
         let beats = self.beats().count();
@@ -353,7 +354,7 @@ impl Story {
     }
 
     /// Plays every beat with every choice, and lists all that is untrue or does not work.
-    pub fn lint(self: &Arc<Story>) -> Vec<Problem> {
+    pub fn lint(self: &Arc<CourseLesson>) -> Vec<Problem> {
         let mut problems = Vec::new();
         self.check_pace(&mut problems);
         let mut usage = Usage::new(self.clone());

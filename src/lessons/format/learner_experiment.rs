@@ -32,7 +32,7 @@ pub struct Probe {
 
 impl LessonStep {
     /// Returns whether the question is answered by experiments on a run that hides nothing.
-    pub(crate) fn has_open_experiments(&self) -> bool {
+    pub(crate) fn has_open_probes(&self) -> bool {
         !self.probes().is_empty()
             && self.scene().is_none_or(|scene| scene.hide.is_none() && scene.until.is_none())
     }

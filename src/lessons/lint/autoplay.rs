@@ -143,7 +143,7 @@ pub(super) fn play_step(
                     transcript.troubles.push(problem(TroubleKind::Unseen));
                 }
             }
-            let missing = tutor.missing_after_experiments(session).into_iter();
+            let missing = tutor.missing_after_probes(session).into_iter();
             transcript.troubles.extend(missing.map(TroubleKind::Missing).map(problem));
             let answers = step.asked().map_or_else(Vec::new, |a| answer_inputs(a, choices.answers));
             for input in answers {

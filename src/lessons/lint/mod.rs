@@ -30,8 +30,12 @@ pub fn lint(name: &str, text: &str) -> Vec<Report> {
         Ok(read) => read,
         Err(report) => return vec![report],
     };
-    if let Some(story) = lesson.story() {
-        return story.lint().into_iter().map(|problem| problem.report(name, text)).collect();
+    if let Some(course_lesson) = lesson.course_lesson() {
+        return course_lesson
+            .lint()
+            .into_iter()
+            .map(|problem| problem.report(name, text))
+            .collect();
     }
     // Play the lesson only if it passes static validation.
     if problems.is_empty() {

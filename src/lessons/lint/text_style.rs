@@ -47,7 +47,7 @@ const DISCOURAGED_PHRASES: [(&str, &str); 28] = [
 /// Returns style warnings with their positions, or none if `text` does not parse as a lesson.
 pub fn advice(name: &str, text: &str) -> Vec<Report> {
     // Version 3 has stricter limits, which are errors.
-    if crate::lessons::version::is_story(text) {
+    if crate::lessons::version::is_course_lesson(text) {
         return Vec::new();
     }
     let Ok((lesson, mistakes)) = read_with_problems(name, text) else { return Vec::new() };

@@ -132,9 +132,8 @@ impl Tutor {
     /// Returns the diagram to show during the current lesson step.
     pub(crate) fn current_diagram(&self) -> Picture {
         // Answering undoes the experiments, so the run no longer shows what the feedback describes.
-        let is_undone = self.is_closed()
-            && self.current_step().has_open_experiments()
-            && self.saved_run.is_none();
+        let is_undone =
+            self.is_closed() && self.current_step().has_open_probes() && self.saved_run.is_none();
         if is_undone || self.is_finished && !matches!(self.current_step(), LessonStep::End(_)) {
             Picture::Off
         } else {

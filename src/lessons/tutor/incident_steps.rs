@@ -81,15 +81,15 @@ impl Tutor {
             }
             (LessonStep::Choose(task), StepState::Open, Input::Digit(digit)) => {
                 let offer = option(digit, task.offers.len())?;
-                if self.experiment_results.remove(&offer).is_none() {
-                    if self.experiment_results.len() == task.budget {
+                if self.probe_results.remove(&offer).is_none() {
+                    if self.probe_results.len() == task.budget {
                         return Some(Err("you have used all your changes; take one back first"));
                     }
-                    self.experiment_results.insert(offer, None);
+                    self.probe_results.insert(offer, None);
                 }
             }
             (LessonStep::Choose(_), StepState::Open, Input::Next)
-                if self.experiment_results.is_empty() =>
+                if self.probe_results.is_empty() =>
             {
                 return Some(Err("first choose a change by its number"));
             }
@@ -99,7 +99,7 @@ impl Tutor {
             (LessonStep::Choose(task), StepState::Open, Input::Skip) => {
                 let offers = task.offers.iter().enumerate();
                 let solution = offers.filter(|(_, name)| task.solution.contains(name));
-                self.experiment_results = solution.map(|(offer, _)| (offer, None)).collect();
+                self.probe_results = solution.map(|(offer, _)| (offer, None)).collect();
                 return Some(self.rerun_with_changes(&task, session));
             }
             (LessonStep::Choose(task), StepState::Open, Input::Hint)
@@ -121,7 +121,7 @@ impl Tutor {
     ) -> Result<(), &'static str> {
         let incident = self.incident();
         let names: Vec<String> =
-            self.experiment_results.keys().map(|k| task.offers[*k].clone()).collect();
+            self.probe_results.keys().map(|k| task.offers[*k].clone()).collect();
         let chosen = incident.what_ifs_named(&names, &[]).unwrap_or_default();
         let scenario =
             incident.scenario_with(&chosen).map_err(|_| "these changes cannot be combined")?;
@@ -148,8 +148,8 @@ impl Tutor {
             (LessonStep::Choose(task), StepState::Open) => {
                 let hint =
                     (self.hints_shown < task.hints.len()).then(|| key(Input::Hint, "i", "hint"));
-                let rerun = (!self.experiment_results.is_empty())
-                    .then(|| key(Input::Next, "enter", "rerun"));
+                let rerun =
+                    (!self.probe_results.is_empty()).then(|| key(Input::Next, "enter", "rerun"));
                 let offers = rerun.into_iter().chain([digits(task.offers.len(), "choose")]);
                 offers.chain(hint).chain([key(Input::Skip, "x", "show how")]).collect()
             }
@@ -244,15 +244,13 @@ impl PageWriter<'_> {
             };
             return self.blocks.push(Block::Reply { to, misconception: None, text });
         }
-        let (text, left) = (
-            self.fill_placeholders(&task.task, None),
-            task.budget - tutor.experiment_results.len(),
-        );
+        let (text, left) =
+            (self.fill_placeholders(&task.task, None), task.budget - tutor.probe_results.len());
         let text = format!("{text} **{left} of {} left.**", task.budget);
         self.blocks.push(Block::Task { text, done: false });
         let offers = incident.what_ifs_named(&task.offers, &[]).unwrap_or_default();
         for (offer, what_if) in offers.into_iter().map(|k| &incident.what_ifs[k]).enumerate() {
-            let is_chosen = tutor.experiment_results.contains_key(&offer);
+            let is_chosen = tutor.probe_results.contains_key(&offer);
             let mark = if is_chosen {
                 crate::lessons::page_content::OptionState::Chosen
             } else {

@@ -90,7 +90,7 @@ impl Tutor {
             }
             _ => {}
         }
-        if !self.missing_after_experiments(session).is_empty() {
+        if !self.missing_after_probes(session).is_empty() {
             return false;
         }
         // A step can have two parts to skip: its question, and its run.

@@ -21,7 +21,7 @@ pub const fn letter(place: usize) -> char {
 
 /// Runs the learner's experiment on a copy of `run`. Returns the resulting session and the
 /// experiment's result event, if it occurred.
-fn simulate_experiment(probe: &Probe, run: &Session) -> (Session, Option<Match>) {
+fn simulate_probe(probe: &Probe, run: &Session) -> (Session, Option<Match>) {
     let (last, first) = probe.change.split_last().map_or((None, &[][..]), |(a, b)| (Some(a), b));
     let (with, change) = (probe.with.clone(), first.to_vec());
     if with.as_ref().is_some_and(|with| overrides::set(run.scenario(), with).is_err()) {
@@ -52,34 +52,32 @@ fn names_time(probe: &Probe) -> bool {
 impl Tutor {
     /// Returns whether the run is that of an experiment, whose outcome the screen may show although
     /// the question is open. That is not so if the question hides a node.
-    pub(crate) fn shows_experiment(&self) -> bool {
-        self.asks()
-            && self.current_step().has_open_experiments()
-            && !self.experiment_results.is_empty()
+    pub(crate) fn shows_probe(&self) -> bool {
+        self.asks() && self.current_step().has_open_probes() && !self.probe_results.is_empty()
     }
 
     /// Runs the experiments that the learner has not tried, so that the feedback can list them all.
-    pub(super) fn complete_experiments(&mut self) {
+    pub(super) fn complete_probes(&mut self) {
         for (place, probe) in self.current_step().probes().to_vec().iter().enumerate() {
-            if self.experiment_results.get(&place).is_none() {
-                let (_, found) = simulate_experiment(probe, self.step_start_snapshot());
-                self.experiment_results.insert(place, found);
+            if self.probe_results.get(&place).is_none() {
+                let (_, found) = simulate_probe(probe, self.step_start_snapshot());
+                self.probe_results.insert(place, found);
             }
         }
     }
 
     /// Runs every experiment of the question, and lists those whose event does not occur.
-    pub(crate) fn missing_after_experiments(&mut self, session: &mut Session) -> Vec<String> {
+    pub(crate) fn missing_after_probes(&mut self, session: &mut Session) -> Vec<String> {
         let probes = self.current_step().probes().to_vec();
         let missing = probes.iter().enumerate().filter(|(place, _)| {
-            self.run_experiment(session, *place).is_ok() && self.experiment_results[place].is_none()
+            self.run_probe(session, *place).is_ok() && self.probe_results[place].is_none()
         });
         missing.map(|(_, probe)| missing_event_label(&probe.tries)).collect()
     }
 
     /// Runs the experiment with index `place`, starting from the state in which the question was
     /// asked.
-    pub(crate) fn run_experiment(
+    pub(crate) fn run_probe(
         &mut self,
         session: &mut Session,
         place: usize,
@@ -88,9 +86,9 @@ impl Tutor {
         if self.step_state != StepState::Open {
             return Err("try it before you answer: Backspace withdraws your answer");
         }
-        let (run, found) = simulate_experiment(probe, self.step_start_snapshot());
+        let (run, found) = simulate_probe(probe, self.step_start_snapshot());
         *session = run;
-        self.experiment_results.insert(place, found);
+        self.probe_results.insert(place, found);
         Ok(())
     }
 }
@@ -98,10 +96,10 @@ impl Tutor {
 impl PageWriter<'_> {
     /// Appends the question's experiments to the page, with the results of those that the learner
     /// has run.
-    pub fn write_experiments(&mut self) {
+    pub fn write_probes(&mut self) {
         for (place, probe) in self.tutor.current_step().probes().iter().enumerate() {
             let tries = self.fill_placeholders(&probe.tries, None);
-            let found = self.tutor.experiment_results.get(&place).map(|found| {
+            let found = self.tutor.probe_results.get(&place).map(|found| {
                 if found.is_none() {
                     self.missing_placeholders.push(missing_event_label(&probe.tries));
                 }

@@ -100,7 +100,7 @@ pub struct Tutor {
     /// The results of the experiments that the learner has run in this lesson step, keyed by
     /// experiment index. A `Choose` step reuses this map as a set: its keys are the indices of the
     /// selected what-if changes.
-    pub(super) experiment_results: SmallMap<usize, Option<Match>>,
+    pub(super) probe_results: SmallMap<usize, Option<Match>>,
     /// Whether the learner has issued a command in this lesson step. During a task, simulated time
     /// is stopped until they do.
     pub(super) acted: bool,
@@ -157,7 +157,7 @@ impl Tutor {
             notice: None,
             saved_progress: LessonProgress { lesson: resume::hash(&lesson), ..kept },
             hints_shown: 0,
-            experiment_results: SmallMap::new(),
+            probe_results: SmallMap::new(),
             acted: false,
             simulates_ahead: true,
             completes_at: None,
@@ -236,7 +236,7 @@ impl Tutor {
         (self.hints_shown, self.acted, self.compared_runs) = (0, false, None);
         self.is_reference_run = false;
         self.last_shown_task = self.last_shown_task.filter(|task| *task < at);
-        self.experiment_results.clear();
+        self.probe_results.clear();
         self.step_start_snapshots.truncate(at);
         self.step_start_snapshots.push(begins);
         self.finished_steps.truncate(at);
@@ -296,7 +296,7 @@ impl Tutor {
             Input::Next => self.next(session),
             Input::Skip => self.skip(session),
             Input::Hint => self.hint(),
-            Input::Probe(place) => self.run_experiment(session, place),
+            Input::Probe(place) => self.run_probe(session, place),
             Input::Reason(text) => self.submit_reason(session, &text),
             Input::Back if matches!(self.step_state, StepState::AwaitingConfidence(_)) => {
                 self.step_state = StepState::Open;
@@ -377,15 +377,15 @@ impl Tutor {
     /// once, because the run will reveal the outcome. Any other question gets its feedback in the
     /// current step.
     fn close_question(&mut self, session: &mut Session, asks_reason: bool) {
-        if !self.experiment_results.is_empty() {
+        if !self.probe_results.is_empty() {
             session.clone_from(self.step_start_snapshot());
         }
-        if self.current_step().has_open_experiments()
+        if self.current_step().has_open_probes()
             && !self.asks_prediction()
             && !asks_reason
             && !self.withholds_feedback()
         {
-            self.complete_experiments();
+            self.complete_probes();
         }
         if asks_reason {
             self.step_state = StepState::AwaitingReason;

@@ -43,7 +43,7 @@ impl Tutor {
         match step {
             _ if self.lesson.exam => true,
             LessonStep::Predict(_) | LessonStep::Compare(_) | LessonStep::Say(_) => false,
-            _ if step.has_open_experiments() && self.task_count() > 0 => false,
+            _ if step.has_open_probes() && self.task_count() > 0 => false,
             _ => step.scene().is_none_or(|scene| scene.until.is_none()),
         }
     }

@@ -135,13 +135,13 @@ impl<'a> Validator<'a> {
             LessonStep::Say(say) => self.check_text(&say.text, path, "text", false),
             LessonStep::Predict(question) => {
                 self.check_question_run(question.scene.as_ref(), path);
-                self.check_experiments(&question.probes, path);
+                self.check_probes(&question.probes, path);
                 self.question(question.asked(), path, true);
                 self.unresolved_predictions.push((question, path.to_vec()));
             }
             LessonStep::Quiz(question) => {
                 self.check_question_run(question.scene.as_ref(), path);
-                self.check_experiments(&question.probes, path);
+                self.check_probes(&question.probes, path);
                 self.question(question.asked(), path, false);
             }
             LessonStep::Do(task) => self.check_task_step(task, path),

@@ -126,7 +126,7 @@ impl Validator<'_> {
     }
 
     /// Validates the experiments that the learner may run before answering a question.
-    pub fn check_experiments(&mut self, probes: &[Probe], path: &[Step]) {
+    pub fn check_probes(&mut self, probes: &[Probe], path: &[Step]) {
         if probes.len() > PROBES_MAX {
             let message = format!("the number of probes, {}, is out of range", probes.len());
             self.report(path, "probes", message, format!("at most {PROBES_MAX}"));

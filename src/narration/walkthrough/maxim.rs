@@ -13,7 +13,7 @@ pub(crate) enum Maxim {
     Silence,
     SlowOrCrashed,
     LooksHealthy,
-    TwoStories,
+    Equivocation,
     LooksValid,
     CommonCause,
     QuorumSide,
@@ -25,7 +25,7 @@ const CLASSES: [(&Class, Maxim); 9] = [
     (&omission::OMISSION, Maxim::Silence),
     (&timing::TIMING, Maxim::SlowOrCrashed),
     (&gray::GRAY, Maxim::LooksHealthy),
-    (&byzantine::BYZANTINE, Maxim::TwoStories),
+    (&byzantine::BYZANTINE, Maxim::Equivocation),
     (&silent_corruption::SILENT_CORRUPTION, Maxim::LooksValid),
     (&correlated::CORRELATED, Maxim::CommonCause),
     (&partition::PARTITION, Maxim::QuorumSide),
@@ -42,7 +42,7 @@ impl Maxim {
         let has = |is_wanted: fn(&Fact) -> bool| steps.iter().any(|step| is_wanted(&step.fact));
         // Beneath a violation, a maxim would read as its explanation.
         let explains_violation =
-            matches!(self, Maxim::LooksHealthy | Maxim::TwoStories | Maxim::LooksValid);
+            matches!(self, Maxim::LooksHealthy | Maxim::Equivocation | Maxim::LooksValid);
         if !explains_violation && has(|fact| matches!(fact, F::Violates(_))) {
             return false;
         }
@@ -63,7 +63,7 @@ impl Maxim {
                         matches!(fact, F::DropsRequest { .. } | F::GivesUp { .. } | F::Violates(_))
                     })
             }
-            Maxim::TwoStories => has(|fact| {
+            Maxim::Equivocation => has(|fact| {
                 matches!(
                     fact,
                     F::Equivocates { .. } | F::Hit { harm: Harm::Contradicts { .. }, .. }

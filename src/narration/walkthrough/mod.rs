@@ -1,4 +1,4 @@
-//! The story of a fault or a repair: the two to four events that decide it, and a verdict.
+//! The walkthrough of a fault or a repair: the two to four events that decide it, and a verdict.
 //!
 //! The `readers` look for events in the trace of a run that has gone ahead: first for the `Pattern`
 //! of one of the protocol's experiments, and then for those of the fault's class. A reader returns
@@ -40,7 +40,7 @@ use crate::lab::Session;
 pub(crate) use crate::lab::assessment::Occasion;
 use crate::lab::assessment::{FaultEffect, TOLERATED_AFTER};
 use crate::lab::text::fault_descriptions::lasts;
-use crate::narration::lab_experiments::{Experiment, Tour};
+use crate::narration::lab_experiments::{LabExperiment, Tour};
 use crate::oracles::Finding;
 use crate::sim::{Instant, Span};
 use trace::Trace;
@@ -58,7 +58,7 @@ const LEAK_MARGIN: Span = Span::millis(500);
 pub(crate) struct Walkthrough {
     pub occasion: Occasion,
     /// The experiment whose pattern was found, if any. The fault may be another.
-    pub experiment: Option<&'static Experiment>,
+    pub lab_experiment: Option<&'static LabExperiment>,
     pub events: Vec<KeyEvent>,
     pub verdict_at: Instant,
     /// Whether the events lead to a violation.
@@ -91,7 +91,13 @@ impl Walkthrough {
         let is_slow = session.facts().acts_over_seconds;
         let period = if is_slow { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
         let verdict_at = occasion.at + period.max(occasion.course());
-        Walkthrough { occasion, experiment: None, events: Vec::new(), verdict_at, is_unsafe: false }
+        Walkthrough {
+            occasion,
+            lab_experiment: None,
+            events: Vec::new(),
+            verdict_at,
+            is_unsafe: false,
+        }
     }
 
     /// Reads what the occasion has led to in `session`, which has gone ahead to its horizon.
@@ -132,8 +138,8 @@ impl Walkthrough {
             return;
         }
         let violation = verdict::violation(trace.session, tour, fault);
-        let events = if let Some((experiment, events)) = read_experiment(tour, trace) {
-            self.experiment = Some(experiment);
+        let events = if let Some((experiment, events)) = read_lab_experiment(tour, trace) {
+            self.lab_experiment = Some(experiment);
             // Its events settle the matter, even in a protocol that acts over seconds.
             self.verdict_at = self.occasion.at + VERDICT_PERIOD;
             events
@@ -165,15 +171,15 @@ impl Walkthrough {
 }
 
 /// Looks for the events of the protocol's own experiments.
-fn read_experiment(
+fn read_lab_experiment(
     tour: &'static Tour,
     trace: &Trace<'_>,
-) -> Option<(&'static Experiment, Vec<KeyEvent>)> {
+) -> Option<(&'static LabExperiment, Vec<KeyEvent>)> {
     let spec = &trace.fault.fault.spec;
     if let Some(events) = tour.beyond.pattern.read(trace) {
         return Some((&tour.beyond, events));
     }
-    // Another class has a story of its own. And how the protocol copes at first would mislead if a
+    // Another class has a walkthrough of its own. And how the protocol copes at first would mislead if a
     // violation or a deadlock follows.
     let is_same_class = faults::class(spec).name == faults::class(&tour.within.fault).name;
     if !is_same_class || trace.violations().next().is_some() || readers::deadlock(trace).is_some() {

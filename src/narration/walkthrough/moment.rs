@@ -1,4 +1,4 @@
-//! The moment that decides a story, and its counterpart in a run that is compared with it.
+//! The moment that decides a walkthrough, and its counterpart in a run that is compared with it.
 
 use super::trace::Trace;
 use super::{Fact, KeyEvent, Occasion, Walkthrough, readers};
@@ -45,10 +45,10 @@ impl Moment {
         trace.event(record, Fact::RecognisesDuplicate).map(Moment::of)
     }
 
-    /// Finds the deciding moment of a story that `session` has played.
-    pub fn deciding(session: &Session, story: &Walkthrough) -> Option<Moment> {
-        let mut steps = story.events.iter().rev().filter(|step| !is_aftermath(&step.fact));
-        let mut event = steps.next().or(story.events.last())?.clone();
+    /// Finds the deciding moment of a walkthrough that `session` has played.
+    pub fn deciding(session: &Session, walkthrough: &Walkthrough) -> Option<Moment> {
+        let mut steps = walkthrough.events.iter().rev().filter(|step| !is_aftermath(&step.fact));
+        let mut event = steps.next().or(walkthrough.events.last())?.clone();
         match (&event.fact, steps.next()) {
             // One decision alone shows no fork.
             (Fact::CountsQuorum { value, .. }, Some(earlier)) => {
@@ -65,11 +65,11 @@ impl Moment {
             }
             // A lost message decides nothing by itself.
             (Fact::Hit { .. } | Fact::DropsRequest { .. }, _) => {
-                event = story.events.last()?.clone();
+                event = walkthrough.events.last()?.clone();
             }
             // The other members have yet to hear of it.
             (Fact::Evicts { .. }, _) => {
-                let resumed = session.fault_history(story.occasion.fault.id).healed;
+                let resumed = session.fault_history(walkthrough.occasion.fault.id).healed;
                 let at = resumed.map_or(session.clock(), |(_, at)| Instant(at.0 - 1));
                 return Some(Moment { at: at.max(event.at), ..Moment::of(event) });
             }
@@ -78,7 +78,7 @@ impl Moment {
         Some(Moment::of(event))
     }
 
-    /// Finds what the `other` run does in place of this moment. `fault` is the story's fault in that
+    /// Finds what the `other` run does in place of this moment. `fault` is the walkthrough's fault in that
     /// run, if it has it. With nothing to tell, it is the same topic at the same time.
     pub fn counterpart(&self, other: &Session, fault: Option<&Fault>) -> Moment {
         let found = fault.and_then(|fault| self.reply(other, fault));
@@ -95,7 +95,7 @@ impl Moment {
     }
 }
 
-/// Returns whether a fact only follows from what has decided the story, or accompanies that.
+/// Returns whether a fact only follows from what has decided the walkthrough, or accompanies that.
 const fn is_aftermath(fact: &Fact) -> bool {
     matches!(
         fact,

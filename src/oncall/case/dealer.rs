@@ -1,4 +1,4 @@
-//! Deals a case: draws stories until one passes every check for fairness.
+//! Deals a case: draws situations until one passes every check for fairness.
 //!
 //! The work is done in small steps, so that a screen can show progress.
 
@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use super::fault::{Fault, Kind};
 use super::number::CaseNumber;
-use super::situation::Story;
+use super::situation::Situation;
 use super::{Answer, Case, generator};
 use crate::oncall::diagnosis::{self, Finding, Solution};
 use crate::oncall::evidence::Examination;
@@ -35,7 +35,7 @@ pub(crate) enum Rejection {
     Misleading,
 }
 
-/// What the dealer does next. An index refers to one of the story's faults.
+/// What the dealer does next. An index refers to one of the situation's faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     Draw,
@@ -87,7 +87,11 @@ impl Dealer {
             self.rejected.push(why);
             self.stages.clear();
             let is_hopeless = self.rejected.len() >= DRAWS_MAX;
-            assert!(!is_hopeless, "case {} has no fair story: {:?}", self.number, self.rejected);
+            assert!(
+                !is_hopeless,
+                "case {} has no fair situation: {:?}",
+                self.number, self.rejected
+            );
             return None;
         }
         self.draft.take_if(|_| self.stages.is_empty())
@@ -98,20 +102,21 @@ impl Dealer {
             Some(case) if stage != Stage::Draw => case,
             _ => return self.draw(),
         };
-        let (story, limit) = (&case.story, case.story.onset + PAGE_WITHIN);
-        let pages = |faults: &[Fault]| story.branch(&case.prelude, faults).advance_to_page(limit);
+        let (situation, limit) = (&case.situation, case.situation.onset + PAGE_WITHIN);
+        let pages =
+            |faults: &[Fault]| situation.branch(&case.prelude, faults).advance_to_page(limit);
         match stage {
             Stage::Draw => Ok(()),
             Stage::Solve => solve(case),
             Stage::WithoutFaults => require(pages(&[]).is_none(), Rejection::PagesAnyway),
             Stage::Alone(index) => {
-                require(pages(&story.faults[index..=index]).is_some(), Rejection::NoPage)
+                require(pages(&situation.faults[index..=index]).is_some(), Rejection::NoPage)
             }
             Stage::Examine(index) => {
                 let (answer, seen) = (&mut case.answers[index], case.arrival.telemetry());
                 let examination = Examination::of(answer.suspect, &case.arrival);
                 answer.exclusions = examination.exclusions(&answer.finding, &seen, &case.arrival);
-                answer.overlap = match (story.faults[index].kind, answer.class) {
+                answer.overlap = match (situation.faults[index].kind, answer.class) {
                     (Kind::DropsRequests, _) => Some(Class::Omission),
                     (_, Class::Timing | Class::Byzantine) => {
                         examination.passes_for_healthy(&seen).then_some(Class::Gray)
@@ -129,7 +134,8 @@ impl Dealer {
                 require(!misleads, Rejection::Misleading)
             }
             Stage::Twin(index, kind) => {
-                let mut twin = story.branch(&case.prelude, &story.with_twin(index, kind).faults);
+                let mut twin =
+                    situation.branch(&case.prelude, &situation.with_twin(index, kind).faults);
                 twin.advance_to(case.arrival.now);
                 let node = case.answers[index].suspect;
                 let is_same = twin.telemetry() == case.arrival.telemetry()
@@ -139,26 +145,28 @@ impl Dealer {
         }
     }
 
-    /// Draws a story, runs it until the learner arrives, and lists its checks.
+    /// Draws a situation, runs it until the learner arrives, and lists its checks.
     fn draw(&mut self) -> Result<(), Rejection> {
-        let story = generator::draw(self.number, self.rejected.len());
-        let prelude = story.prelude();
-        let mut arrival = story.branch(&prelude, &story.faults);
-        let page = arrival.advance_to_page(story.onset + PAGE_WITHIN).ok_or(Rejection::NoPage)?;
-        require(page > story.onset, Rejection::PagesAnyway)?;
+        let situation = generator::draw(self.number, self.rejected.len());
+        let prelude = situation.prelude();
+        let mut arrival = situation.branch(&prelude, &situation.faults);
+        let page =
+            arrival.advance_to_page(situation.onset + PAGE_WITHIN).ok_or(Rejection::NoPage)?;
+        require(page > situation.onset, Rejection::PagesAnyway)?;
         arrival.advance(WINDOW);
-        let faults = 0..story.faults.len();
+        let faults = 0..situation.faults.len();
         self.stages.extend([Stage::Solve, Stage::WithoutFaults]);
         self.stages.extend(faults.clone().filter(|_| faults.len() > 1).map(Stage::Alone));
         self.stages.extend(faults.map(Stage::Examine));
-        for (index, fault) in story.faults.iter().enumerate() {
-            let twins = fault.lookalikes(story.system).into_iter();
+        for (index, fault) in situation.faults.iter().enumerate() {
+            let twins = fault.lookalikes(situation.system).into_iter();
             self.stages.extend(twins.map(|kind| Stage::Twin(index, kind)));
         }
         self.examinations.clear();
         let (number, rejected) = (self.number, self.rejected.clone());
         let (solution, answers) = (Solution::default(), Vec::new());
-        self.draft = Some(Case { number, story, prelude, arrival, solution, answers, rejected });
+        self.draft =
+            Some(Case { number, situation, prelude, arrival, solution, answers, rejected });
         Ok(())
     }
 }
@@ -169,12 +177,12 @@ fn require(holds: bool, otherwise: Rejection) -> Result<(), Rejection> {
 
 /// Runs the reference procedure, and requires that it finds every fault and nothing else.
 fn solve(case: &mut Case) -> Result<(), Rejection> {
-    let faults = &case.story.faults;
+    let faults = &case.situation.faults;
     let solution = diagnosis::solve(&case.arrival.telemetry(), &case.arrival, faults.len());
     let is_complete = solution.findings.len() == faults.len() && solution.probes.len() < STEPS;
     require(is_complete, Rejection::Unsolved)?;
     for fault in faults {
-        let answer = solution.findings.iter().find_map(|it| answer(&case.story, fault, it));
+        let answer = solution.findings.iter().find_map(|it| answer(&case.situation, fault, it));
         case.answers.push(answer.ok_or(Rejection::Unsolved)?);
     }
     case.solution = solution;
@@ -182,11 +190,11 @@ fn solve(case: &mut Case) -> Result<(), Rejection> {
 }
 
 /// Returns the answer for `fault`, if `finding` is a right diagnosis of it.
-fn answer(story: &Story, fault: &Fault, finding: &Finding) -> Option<Answer> {
+fn answer(situation: &Situation, fault: &Fault, finding: &Finding) -> Option<Answer> {
     let answer = Answer {
         class: fault.kind.class(),
-        nodes: nameable_nodes(story.system, fault),
-        twins: fault.lookalikes(story.system),
+        nodes: nameable_nodes(situation.system, fault),
+        twins: fault.lookalikes(situation.system),
         overlap: None,
         suspect: fault
             .nodes

@@ -1,10 +1,10 @@
-//! Draws a random story for a case number. The dealer decides whether it is fair.
+//! Draws a random situation for a case number. The dealer decides whether it is fair.
 
 use std::ops::RangeInclusive;
 
 use super::fault::{Fault, Home, Kind};
 use super::number::{CaseNumber, Level};
-use super::situation::Story;
+use super::situation::Situation;
 use crate::oncall::observe::telemetry::{Deploy, TICK};
 use crate::oncall::system::LARGE_ZONES;
 use crate::oncall::{Node, System};
@@ -83,8 +83,8 @@ impl Random {
     }
 }
 
-/// Draws the story of a case. `attempt` counts the draws that were rejected.
-pub(in crate::oncall) fn draw(number: CaseNumber, attempt: usize) -> Story {
+/// Draws the situation of a case. `attempt` counts the draws that were rejected.
+pub(in crate::oncall) fn draw(number: CaseNumber, attempt: usize) -> Situation {
     let (system, random) = (number.system(), &mut Random(number.hash(100 + attempt as u64)));
     let leader = random.pick(&system.nodes_except(&[]));
     let entries = |all: &[Entry], is_main: bool| -> Vec<Entry> {
@@ -118,7 +118,7 @@ pub(in crate::oncall) fn draw(number: CaseNumber, attempt: usize) -> Story {
     // A bug may wait for its trigger, and an innocent deploy may come just before a fault.
     let at = Random(number.hash(20_000 + attempt as u64)).tick(16..=last_tick.0 / TICK.0);
     let deploy = |nodes| Deploy { at, nodes, is_rolled_back: false };
-    let mut story = Story {
+    let mut situation = Situation {
         system,
         seed: random.number(1..=1_000_000),
         leader,
@@ -130,15 +130,15 @@ pub(in crate::oncall) fn draw(number: CaseNumber, attempt: usize) -> Story {
     };
     if number.level() > Level::One {
         let omitted = random.number(0..=2);
-        if omitted != 0 && story.deploy.is_none() {
-            story.deploy = Some(deploy(vec![random.pick(&bystanders)]));
+        if omitted != 0 && situation.deploy.is_none() {
+            situation.deploy = Some(deploy(vec![random.pick(&bystanders)]));
         }
         // A replica that was sampled at the very instant of its start would seem to lag.
         let restart = random.tick(7..=12) + Span::millis(100);
-        story.restart = (omitted != 1).then(|| (restart, random.pick(&bystanders)));
-        story.spike = (omitted != 2).then(|| random.tick(7..=14));
+        situation.restart = (omitted != 1).then(|| (restart, random.pick(&bystanders)));
+        situation.spike = (omitted != 2).then(|| random.tick(7..=14));
     }
-    story
+    situation
 }
 
 /// Chooses the nodes of the main fault. In the store they include the leader, because most faults

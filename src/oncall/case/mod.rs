@@ -1,4 +1,4 @@
-//! A case: a hidden story that has been checked to be fair.
+//! A case: a hidden situation that has been checked to be fair.
 
 pub(crate) mod dealer;
 pub(crate) mod fault;
@@ -8,7 +8,7 @@ pub(crate) mod situation;
 
 use self::fault::Kind;
 use self::number::CaseNumber;
-use self::situation::Story;
+use self::situation::Situation;
 use super::diagnosis::{Finding, Solution};
 use super::evidence::Exclusion;
 use super::mitigation::Plan;
@@ -21,13 +21,13 @@ use crate::sim::{Instant, Span};
 #[derive(Clone, Debug)]
 pub(crate) struct Case {
     pub number: CaseNumber,
-    pub story: Story,
+    pub situation: Situation,
     /// The run just before the faults begin, without them.
     pub prelude: Run,
     /// The run at the moment when the learner first sees the dashboard.
     pub arrival: Run,
     pub solution: Solution,
-    /// The answer for each of the story's faults.
+    /// The answer for each of the situation's faults.
     pub answers: Vec<Answer>,
     /// Why each earlier draw for this number was not dealt.
     pub rejected: Vec<dealer::Rejection>,
@@ -53,20 +53,20 @@ impl Case {
             return twins;
         }
         // For each fault: does its node answer again and, if so, has it restarted?
-        let signs = |story: &Story| -> Vec<Option<bool>> {
-            let mut run = story.branch(&self.prelude, &story.faults);
-            run.schedule(schedule::inputs(story, plan));
+        let signs = |situation: &Situation| -> Vec<Option<bool>> {
+            let mut run = situation.branch(&self.prelude, &situation.faults);
+            run.schedule(schedule::inputs(situation, plan));
             run.advance_to(now);
             let seen = run.telemetry();
             let sign = |node: &NodeMetrics| {
-                let has_restarted = node.restarts.last().is_some_and(|at| *at > story.onset);
+                let has_restarted = node.restarts.last().is_some_and(|at| *at > situation.onset);
                 (node.last_seen > self.arrival.now).then_some(has_restarted)
             };
             self.answers.iter().map(|answer| sign(seen.node(answer.suspect))).collect()
         };
-        let real = signs(&self.story);
+        let real = signs(&self.situation);
         twins.retain(|(index, kind)| {
-            signs(&self.story.with_twin(*index, *kind))[*index] == real[*index]
+            signs(&self.situation.with_twin(*index, *kind))[*index] == real[*index]
         });
         twins
     }

@@ -17,7 +17,7 @@ const DECOY_DOWNTIME: Span = Span::millis(500);
 const SPIKE_TIME: Span = Span::millis(1_500);
 
 #[derive(Clone, Debug)]
-pub(crate) struct Story {
+pub(crate) struct Situation {
     pub system: System,
     pub seed: u64,
     /// The store's first leader.
@@ -34,12 +34,12 @@ pub(crate) struct Story {
     pub spike: Option<Instant>,
 }
 
-impl Story {
+impl Situation {
     pub fn scenario(&self) -> Scenario {
         self.scenario_with(&self.faults)
     }
 
-    /// Returns the scenario with other faults in place of the story's.
+    /// Returns the scenario with other faults in place of the situation's.
     fn scenario_with(&self, faults: &[Fault]) -> Scenario {
         let mut scenario = self.system.scenario();
         if let ProtocolSpec::Raft(spec) = &mut scenario.protocol {
@@ -72,13 +72,13 @@ impl Story {
         scenario
     }
 
-    /// Returns the number of faults in the story's scenario.
+    /// Returns the number of faults in the situation's scenario.
     pub fn fault_count(&self) -> u32 {
         let ids = (0..self.faults.len()).flat_map(|index| self.fault_ids(index));
         ids.map(|id| id.0).max().unwrap_or(0)
     }
 
-    /// Returns the simulator's ids for the parts of the story's fault at `index`.
+    /// Returns the simulator's ids for the parts of the situation's fault at `index`.
     pub fn fault_ids(&self, index: usize) -> impl Iterator<Item = FaultId> + use<> {
         let last = usize::from(self.restart.is_some())
             + usize::from(self.spike.is_some())
@@ -87,7 +87,7 @@ impl Story {
         [last - index].into_iter().chain(further).map(|id| FaultId(id as u32))
     }
 
-    /// Runs the story up to the last tick before the faults begin.
+    /// Runs the situation up to the last tick before the faults begin.
     pub fn prelude(&self) -> Run {
         let scenario = self.scenario_with(&[]);
         let mut run = Run::new(self.system, &scenario, self.seed);
@@ -107,10 +107,10 @@ impl Story {
         run
     }
 
-    /// Returns the story in which the fault at `index` is replaced by its twin.
-    pub fn with_twin(&self, index: usize, kind: Kind) -> Story {
-        let mut story = self.clone();
-        story.faults[index] = story.faults[index].twin(kind);
-        story
+    /// Returns the situation in which the fault at `index` is replaced by its twin.
+    pub fn with_twin(&self, index: usize, kind: Kind) -> Situation {
+        let mut situation = self.clone();
+        situation.faults[index] = situation.faults[index].twin(kind);
+        situation
     }
 }

@@ -33,7 +33,7 @@ fn number(number: u32) -> CaseNumber {
 pub(crate) fn case_of(system: System, kind: Kind) -> Case {
     let fits = |it: &CaseNumber| (it.system(), it.class()) == (system, kind.class());
     let mut cases = (1..).step_by(3).map(number).filter(fits).map(Dealer::deal);
-    cases.find(|case| case.story.faults[0].kind == kind).expect("the numbers do not run out")
+    cases.find(|case| case.situation.faults[0].kind == kind).expect("the numbers do not run out")
 }
 
 fn is_harming(investigation: &Investigation) -> bool {
@@ -79,7 +79,7 @@ fn a_number_always_gives_the_same_case() {
 fn probes_cost_time_but_do_not_change_the_run() {
     let case = case_of(System::Store, Kind::DropsRequests);
     let (mut probing, mut waiting) = (Investigation::new(case.clone()), Investigation::new(case));
-    let (arrival, node) = (probing.dashboard.telemetry.now, probing.case.story.leader);
+    let (arrival, node) = (probing.dashboard.telemetry.now, probing.case.situation.leader);
     let probes = [Probe::Ping(node), Probe::Peers(node), Probe::Requests(node), Probe::Compare];
     for probe in probes.into_iter().cycle().take(STEPS) {
         probing.probe(probe).expect("time is left");
@@ -101,11 +101,11 @@ fn each_action_cures_only_what_it_can_reach() {
         (Kind::Split, Home::Environment),
     ] {
         let fits =
-            |case: &Case| case.story.faults[0].kind == kind && case.answers[0].nodes.len() == 1;
+            |case: &Case| case.situation.faults[0].kind == kind && case.answers[0].nodes.len() == 1;
         let numbers = (1..).step_by(3).map(number).filter(|it| it.class() == kind.class());
         let mut cases = numbers.filter(|it| it.system() == System::Services).map(Dealer::deal);
         let case = cases.find(fits).expect("the numbers do not run out");
-        let node = case.story.faults[0].nodes[0];
+        let node = case.situation.faults[0].nodes[0];
         for (action, cures) in [
             (Action::Restart(node), home == Home::Process),
             (Action::RollBack, home == Home::Release),
@@ -124,7 +124,7 @@ fn each_action_cures_only_what_it_can_reach() {
 #[ignore = "slow"]
 fn a_restart_that_only_moves_the_leadership_is_exposed_later() {
     let case = case_of(System::Store, Kind::DropsSent);
-    let leader = case.story.leader;
+    let leader = case.situation.leader;
     let debrief = Debrief::of(&Investigation::by_reference(case));
     let [wait, restart, replace] =
         [&[][..], &[Action::Restart(leader)], &[Action::Replace(leader)]]
@@ -169,7 +169,7 @@ fn a_diagnosis_is_marked_against_what_had_been_seen() {
     };
     let case = case_of(System::Store, Kind::MachineDied);
     let (dead, healthy) =
-        (case.story.leader, case.story.system.nodes_except(&[case.story.leader])[0]);
+        (case.situation.leader, case.situation.system.nodes_except(&[case.situation.leader])[0]);
     assert_eq!(mark(&case, &[], Class::Timing, dead), (Mark::Right, Reason::Twin(Kind::Hang)));
     assert_eq!(mark(&case, &[], Class::CrashStop, healthy).0, Mark::WrongNode);
     assert_eq!(mark(&case, &[], Class::Gray, dead).0, Mark::Wrong);
@@ -191,7 +191,7 @@ fn a_diagnosis_is_marked_against_what_had_been_seen() {
     for (kind, class) in [(Kind::DropsRequests, Class::Omission), (Kind::ForgesValues, Class::Gray)]
     {
         let case = case_of(System::Store, kind);
-        assert_eq!(mark(&case, &[], class, case.story.leader).0, Mark::Right, "{kind:?}");
+        assert_eq!(mark(&case, &[], class, case.situation.leader).0, Mark::Right, "{kind:?}");
     }
 }
 
@@ -211,14 +211,14 @@ fn two_faults_can_be_named_in_either_order() {
 
 #[test]
 fn the_age_of_a_deploy_does_not_tell_whether_it_is_guilty() {
-    let stories = (1..3_000)
+    let situations = (1..3_000)
         .map(number)
         .filter(|it| it.level() > Level::One)
         .map(|it| generator::draw(it, 0));
-    let deploys = stories.filter_map(|story| {
+    let deploys = situations.filter_map(|situation| {
         Some((
-            story.onset.since(story.deploy?.at).0 / 1_000_000,
-            story.faults[0].home == Home::Release,
+            situation.onset.since(situation.deploy?.at).0 / 1_000_000,
+            situation.faults[0].home == Home::Release,
         ))
     });
     let deploys: Vec<(u64, bool)> = deploys.collect();
@@ -306,7 +306,7 @@ fn the_level_follows_the_results() {
 fn a_false_alarm_is_right_whichever_node_is_selected() {
     for (kind, expected) in [(Kind::MonitorLink, Mark::Right), (Kind::MachineDied, Mark::Wrong)] {
         let case = case_of(System::Store, kind);
-        for node in case.story.system.nodes_except(&[]) {
+        for node in case.situation.system.nodes_except(&[]) {
             let mut investigation = Investigation::new(case.clone());
             investigation.diagnose(Diagnosis { class: Class::FalseAlarm, node });
             assert_eq!(investigation.marks()[0].mark, expected);

@@ -70,7 +70,7 @@ fn erasing_every_replica_loses_every_write_after_three_warnings() {
 #[ignore = "slow"]
 fn stopping_a_node_that_the_quorum_needs_is_harmful_even_for_a_second() {
     let case = case_of(System::Store, Kind::ZonePowerLoss);
-    let node = case.story.system.nodes_except(&case.story.faults[0].nodes)[0];
+    let node = case.situation.system.nodes_except(&case.situation.faults[0].nodes)[0];
     let (flaws, damage) = marked(&debrief(&case, &[Escalate, Restart(node)]));
     assert_eq!(flaws[0], Flaw::Destructive);
     assert!(
@@ -83,7 +83,7 @@ fn stopping_a_node_that_the_quorum_needs_is_harmful_even_for_a_second() {
 #[ignore = "slow"]
 fn a_silent_replica_is_not_erased_while_the_quorum_is_lost() {
     let case = case(8133);
-    let node = case.story.faults[1].nodes[0];
+    let node = case.situation.faults[1].nodes[0];
     assert_eq!(risk::of(&played(&case, &[]).dashboard, node), Some(Risk::NoQuorum));
     let (flaws, damage) = marked(&debrief(&case, &[Replace(node), Escalate]));
     assert_eq!(flaws[0], Flaw::Destructive);
@@ -150,7 +150,7 @@ fn a_rebuild_comes_after_the_rollback_which_repairs_no_data() {
 fn a_response_is_judged_over_the_faults_that_look_the_same() {
     let [dead, hung] = [Kind::MachineDied, Kind::Hang].map(|kind| case_of(System::Store, kind));
     for (case, restart_suffices) in [(&dead, false), (&hung, true)] {
-        let node = case.story.leader;
+        let node = case.situation.leader;
         let is_good = |actions: &[Action]| flaws(case, actions).is_empty();
         assert!(is_good(&[Replace(node)]) && is_good(&[Remove(node), Replace(node)]));
         assert_eq!(flaws(case, &[Remove(node)]), [Flaw::Unfinished]);
@@ -165,7 +165,7 @@ fn a_response_is_judged_over_the_faults_that_look_the_same() {
 #[ignore = "slow"]
 fn delay_costs_and_every_needless_step_is_named() {
     let case = case_of(System::Services, Kind::SlowWork);
-    let (node, system) = (case.answers[0].suspect, case.story.system);
+    let (node, system) = (case.answers[0].suspect, case.situation.system);
     let late = |waits| {
         marked(&Debrief::of(&played(
             &case,

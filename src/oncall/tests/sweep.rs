@@ -29,26 +29,26 @@ const PACES: [(usize, usize); 6] = [(0, 1), (STEPS, 0), (0, 3), (3, 2), (STEPS, 
 
 /// Checks a case against the lab's own run of its scenario, which shares no code with the dealer.
 fn check_in_the_lab(debrief: &Debrief) {
-    let (case, story) = (&debrief.case, &debrief.case.story);
-    let mut scenario = story.scenario();
+    let (case, situation) = (&debrief.case, &debrief.case.situation);
+    let mut scenario = situation.scenario();
     assert_eq!(scenario.check(), Ok(()));
     let mut session = Replay::from_token(&Replay::of(&debrief.session).to_token())
         .and_then(|replay| replay.play_to(case.arrival.now))
         .expect("the token opens");
     session.advance_to(case.arrival.now, u64::MAX);
     assert_eq!(session.digest(), case.arrival.digest(), "the lab shows the same run");
-    scenario.faults.retain(|fault| fault.at.0 < story.onset.0);
-    let mut healthy = Session::new(scenario, story.seed);
+    scenario.faults.retain(|fault| fault.at.0 < situation.onset.0);
+    let mut healthy = Session::new(scenario, situation.seed);
     healthy.advance_to(debrief.telemetry.paged_at, u64::MAX);
     let counts =
-        healthy.requests().counts(Instant(story.onset.0 - 2_000_000), healthy.next_record());
+        healthy.requests().counts(Instant(situation.onset.0 - 2_000_000), healthy.next_record());
     assert!(counts.slow + counts.failed() < 8, "without the faults: {counts:?}");
 }
 
 /// Plays a plan until it has had its effect, and asks the probes whether anything is still wrong.
 pub(super) fn is_whole(case: &Case, plan: &Plan) -> bool {
-    let (story, mut run) = (&case.story, case.arrival.clone());
-    run.schedule(schedule::inputs(story, plan));
+    let (situation, mut run) = (&case.situation, case.arrival.clone());
+    run.schedule(schedule::inputs(situation, plan));
     let sheds = plan
         .iter()
         .filter(|(_, it)| *it == Action::Shed)
@@ -61,8 +61,8 @@ pub(super) fn is_whole(case: &Case, plan: &Plan) -> bool {
         is_reached && pings.answered.missed() < 4 && pings.median < Some(Span::millis(100))
     };
     let is_harmed = run.telemetry().recent_traffic().is_harmed();
-    let agree = story.system == System::Services || run.compare().differing.is_empty();
-    !is_harmed && agree && story.system.nodes().all(is_healthy)
+    let agree = situation.system == System::Services || run.compare().differing.is_empty();
+    !is_harmed && agree && situation.system.nodes().all(is_healthy)
 }
 
 /// Follows the recommended steps as a person would, from the dashboard alone. Also returns whether
@@ -87,7 +87,7 @@ fn follow(case: &Case, steps: &[Step], (before, between): (usize, usize)) -> (In
         };
         while is_early(&game) && game.wait().is_ok() {}
         let is_dangerous =
-            case.story.system == System::Store && step.action == Action::Replace(node);
+            case.situation.system == System::Store && step.action == Action::Replace(node);
         is_warned |=
             is_dangerous && game.dashboard.can_wait() && risk::of(&game.dashboard, node).is_some();
         game.act(step.action).expect("the step is possible");
@@ -99,7 +99,7 @@ fn follow(case: &Case, steps: &[Step], (before, between): (usize, usize)) -> (In
 /// Lists the ways in which the recommended response would teach something false.
 fn check_recommendation(debrief: &Debrief) -> Vec<String> {
     let (case, all) = (&debrief.case, &debrief.comparison);
-    let (best, wait, faults) = (&all.outcomes[all.best], &all.outcomes[0], &case.story.faults);
+    let (best, wait, faults) = (&all.outcomes[all.best], &all.outcomes[0], &case.situation.faults);
     let repairs = best.actions().iter().any(|it| *it != Action::Escalate)
         || faults.iter().any(Fault::needs_repair);
     let is_others = |kind| {
@@ -150,9 +150,9 @@ fn check_paces(debrief: &Debrief) -> Vec<String> {
     let turn = case.number.get() as usize / 3;
     for pace in [(0, 0), PACES[turn % PACES.len()], PACES[(turn + 3) % PACES.len()]] {
         let (mut game, is_warned) = follow(case, &all.recommended, pace);
-        let own = Outcome::of(case, &case.story, game.dashboard.actions.clone());
+        let own = Outcome::of(case, &case.situation, game.dashboard.actions.clone());
         let mut flaws =
-            response::flaws(&[&case.story], &own, &Yardsticks { wait, best, plain: best });
+            response::flaws(&[&case.situation], &own, &Yardsticks { wait, best, plain: best });
         flaws.retain(|it| *it != Flaw::Slow || pace == (0, 0));
         if pace == (0, 0) && turn.is_multiple_of(4) {
             case.answers
@@ -169,7 +169,7 @@ fn check_paces(debrief: &Debrief) -> Vec<String> {
 
 /// Acts at random. Any damage must have been warned of, and the lab must show the same run.
 fn check_random_play(case: &Case) -> (Vec<Damage>, Vec<String>) {
-    let (story, mut random) = (&case.story, u64::from(case.number.get()));
+    let (situation, mut random) = (&case.situation, u64::from(case.number.get()));
     let mut pick = |count: usize| {
         random = mix(random.wrapping_add(1));
         (random % count as u64) as usize
@@ -177,7 +177,7 @@ fn check_random_play(case: &Case) -> (Vec<Damage>, Vec<String>) {
     let (mut game, mut warned, mut wrong) =
         (Investigation::new(case.clone()), Vec::new(), Vec::new());
     for _ in 0..3 + pick(10) {
-        let node = Node(pick(story.system.nodes().count()));
+        let node = Node(pick(situation.system.nodes().count()));
         let toggle = if game.dashboard.is_out_of_service(node) {
             Action::Return(node)
         } else {
@@ -199,7 +199,7 @@ fn check_random_play(case: &Case) -> (Vec<Damage>, Vec<String>) {
         warned.extend(risk.and(game.act(action).ok()).and(action.node()));
     }
     let plan = game.dashboard.actions;
-    let damage = Outcome::of(case, story, plan.clone()).damage;
+    let damage = Outcome::of(case, situation, plan.clone()).damage;
     for it in &damage {
         let is_warned = match it {
             Damage::LostWrites(_) | Damage::ErasedDatabase => !warned.is_empty(),
@@ -209,12 +209,13 @@ fn check_random_play(case: &Case) -> (Vec<Damage>, Vec<String>) {
         };
         wrong.extend((!is_warned).then(|| format!("no warning of {it:?} in {plan:?}")));
     }
-    let (scenario, end) = (schedule::scenario(story, &plan), case.arrival.now + INCIDENT_LENGTH);
+    let (scenario, end) =
+        (schedule::scenario(situation, &plan), case.arrival.now + INCIDENT_LENGTH);
     assert_eq!(scenario.check(), Ok(()), "case {}", case.number);
     let (mut lab, mut played) =
-        (Run::new(story.system, &scenario, story.seed), case.arrival.clone());
+        (Run::new(situation.system, &scenario, situation.seed), case.arrival.clone());
     lab.schedule(build_simulation::journal(&scenario));
-    played.schedule(schedule::inputs(story, &plan));
+    played.schedule(schedule::inputs(situation, &plan));
     let is_same = lab.finish(end).bad == played.finish(end).bad;
     wrong.extend((!is_same).then(|| format!("the lab's run differs with {plan:?}")));
     (damage, wrong)
@@ -241,10 +242,11 @@ pub(crate) fn sweep(read: fn(&Debrief) -> Vec<&'static str>) {
         let (damage, wrong) = check_random_play(case);
         let words = read(&debrief).into_iter().map(str::to_owned).collect();
         let flaws = [check_recommendation(&debrief), check_paces(&debrief), wrong, words].concat();
-        let flaws =
-            flaws.iter().map(|it| format!("case {}: {it}: {:?}", case.number, case.story.faults));
+        let flaws = flaws
+            .iter()
+            .map(|it| format!("case {}: {it}: {:?}", case.number, case.situation.faults));
         (
-            case.story.faults[0].kind,
+            case.situation.faults[0].kind,
             all.outcomes[all.best].actions(),
             flaws.collect::<Vec<_>>(),
             damage,

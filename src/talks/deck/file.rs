@@ -13,7 +13,7 @@ use crate::lab::parse::source_map::{
 use crate::lab::scenario::validate::require;
 use crate::lab::{Problem, Report, read_ron};
 use crate::lessons::course::format::{Beat, Choice, Member, Step, Variant, View, first_seed};
-use crate::lessons::course::{Story, markup};
+use crate::lessons::course::{CourseLesson, markup};
 use crate::lessons::format::ScenarioRef;
 use crate::sim::Span;
 use crate::sim::script::directive::Payload;
@@ -171,9 +171,9 @@ impl Written {
     }
 }
 
-/// Moves a problem from a step of the story, or of the released talk, to its slide.
-pub(super) fn at_slide(mut problem: Problem, story: &Story) -> Problem {
-    let first = |step: usize| story.steps[..step].iter().map(|it| it.beats.len()).sum::<usize>();
+/// Moves a problem from a step of the lesson, or of the released talk, to its slide.
+pub(super) fn at_slide(mut problem: Problem, lesson: &CourseLesson) -> Problem {
+    let first = |step: usize| lesson.steps[..step].iter().map(|it| it.beats.len()).sum::<usize>();
     let (slide, inside) = match &problem.path[..] {
         [Field("steps"), Item(step), Field("beats"), Item(beat), inside @ ..] => {
             (first(*step) + beat, inside)
@@ -198,7 +198,7 @@ pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
         steps.last_mut().expect("the first slide begins one").beats.push(it.beat());
     }
     let File { title, goal, scenario, seed, faults, sources, .. } = file;
-    let mut story = Story {
+    let mut lesson = CourseLesson {
         version: 3,
         title,
         question: None,
@@ -217,16 +217,16 @@ pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
         next: None,
     };
     let run =
-        Run { with: Some(Payload::Talk.wrap(text)), ..single_run(story.scenario.clone(), seed) };
+        Run { with: Some(Payload::Talk.wrap(text)), ..single_run(lesson.scenario.clone(), seed) };
     let mut talk = Talk {
-        title: story.title.clone(),
-        goal: story.goal.clone(),
+        title: lesson.title.clone(),
+        goal: lesson.goal.clone(),
         words: file.terms,
         runs: vec![run],
         beats: file.slides.iter().map(Written::released).collect(),
         homework: file.homework,
         discussion: file.discussion,
-        sources: story.sources.clone(),
+        sources: lesson.sources.clone(),
     };
     let version = format!("version {} is not one that this program reads", file.version);
     let checked = require(
@@ -246,9 +246,9 @@ pub(super) fn parse(name: &str, text: &str) -> Result<(Talk, Deck), Report> {
             "a `homework` too",
         )
     })
-    .and_then(|()| story.prepare());
-    checked.map_err(|problem| at_slide(problem, &story).report(name, text))?;
-    Ok((talk, Deck { solution: file.solution, ..Deck::of_story(story, slides, true) }))
+    .and_then(|()| lesson.prepare());
+    checked.map_err(|problem| at_slide(problem, &lesson).report(name, text))?;
+    Ok((talk, Deck { solution: file.solution, ..Deck::of_lesson(lesson, slides, true) }))
 }
 
 pub(in crate::talks) fn read(name: &str, text: &str) -> Result<Talk, Report> {

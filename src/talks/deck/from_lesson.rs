@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{Deck, Slide};
 use crate::lessons::course::format::{Beat, Member};
 use crate::lessons::course::player::Player;
-use crate::lessons::course::{Story, markup};
+use crate::lessons::course::{CourseLesson, markup};
 use crate::sim::Span;
 use crate::sim::script::directive::Payload;
 use crate::talks::from_replay_or_lesson::{caption_step, empty_talk, single_run};
@@ -14,9 +14,9 @@ use crate::talks::{Answer, Question, Run, Talk, TalkStep};
 const TOLD_TIME: Span = Span::secs(20);
 
 /// Plays every beat, since only that tells which action solves a task.
-fn slides(story: &Story) -> Vec<(Slide, TalkStep)> {
+fn slides(lesson: &CourseLesson) -> Vec<(Slide, TalkStep)> {
     let mut all = Vec::new();
-    Player::visit_all(Arc::new(story.clone()), &mut |open, outcomes| {
+    Player::visit_all(Arc::new(lesson.clone()), &mut |open, outcomes| {
         // A dashboard is too small for a lecture hall, and a poll needs one right answer.
         let is_right = |it: &Player| it.turn().chosen[0].1;
         let has_dashboard =
@@ -64,20 +64,20 @@ fn slides(story: &Story) -> Vec<(Slide, TalkStep)> {
     all
 }
 
-pub(super) fn deck(story: Story) -> Deck {
-    let slides = slides(&story).into_iter().map(|it| it.0).collect();
-    Deck::of_story(story, slides, false)
+pub(super) fn deck(lesson: CourseLesson) -> Deck {
+    let slides = slides(&lesson).into_iter().map(|it| it.0).collect();
+    Deck::of_lesson(lesson, slides, false)
 }
 
-pub(in crate::talks) fn of_story(story: &Story, source: &str) -> Talk {
+pub(in crate::talks) fn of_lesson(lesson: &CourseLesson, source: &str) -> Talk {
     let run = Run {
         with: Some(Payload::Lesson.wrap(source)),
-        ..single_run(story.scenario.clone(), story.seed)
+        ..single_run(lesson.scenario.clone(), lesson.seed)
     };
     Talk {
         runs: vec![run],
-        beats: slides(story).into_iter().map(|it| it.1).collect(),
-        sources: story.sources.clone(),
-        ..empty_talk(story.title.clone(), story.goal.clone())
+        beats: slides(lesson).into_iter().map(|it| it.1).collect(),
+        sources: lesson.sources.clone(),
+        ..empty_talk(lesson.title.clone(), lesson.goal.clone())
     }
 }

@@ -27,8 +27,8 @@ impl IdleLine {
 
 impl Deck {
     fn idle_moves(&self, last: usize) -> Vec<IdleLine> {
-        let Some(story) = self.story() else { return Vec::new() };
-        let mut player = Player::resume(story.clone().into(), LessonProgress::default());
+        let Some(lesson) = self.course_lesson() else { return Vec::new() };
+        let mut player = Player::resume(lesson.clone().into(), LessonProgress::default());
         let mut found = Vec::<IdleLine>::new();
         for slide in self.slides.iter().take(last.saturating_add(1)) {
             while player.position().0 <= slide.index && !player.is_over {
@@ -39,7 +39,7 @@ impl Deck {
             let before = player.turn().problem.clone();
             let problem = before.or_else(|| player.solved_turn(slide.index).problem.clone());
             let problem =
-                problem.map(|it| if self.is_authored { file::at_slide(it, story) } else { it });
+                problem.map(|it| if self.is_authored { file::at_slide(it, lesson) } else { it });
             found.extend(problem.map(|problem| IdleLine { place: slide.name.clone(), problem }));
         }
         found
@@ -49,7 +49,7 @@ impl Deck {
 impl Talk {
     /// Lists the lines that do nothing, in any script and in the slides up to the index `last`.
     pub(crate) fn idle_lines(&self, last: usize) -> Vec<IdleLine> {
-        if let Some(deck) = self.story_deck() {
+        if let Some(deck) = self.lesson_deck() {
             return deck.idle_moves(last);
         }
         let runs = self.runs.iter().enumerate().filter_map(|(index, run)| {

@@ -95,7 +95,7 @@ impl Deck {
         }
         found
             .extend(untrue(&shown.sentence, picture, &[]).map(|it| Surprise::Error(explained(it))));
-        // The story has every caption but that of a poll.
+        // The lesson has every caption but that of a poll.
         let doubts =
             doubtful(&shown.sentence, picture).into_iter().filter(|_| !slide.answers.is_empty());
         found.extend(doubts.map(|it| Surprise::Warning(explained(it))));

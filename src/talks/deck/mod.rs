@@ -14,7 +14,7 @@ mod serialised;
 use std::sync::Arc;
 
 pub(super) use self::file::{is_deck, read};
-pub(super) use self::from_lesson::of_story;
+pub(super) use self::from_lesson::of_lesson;
 pub(crate) use self::from_script::of_script;
 pub(crate) use self::idle_lines::IdleLine;
 pub(crate) use self::lint::Surprise;
@@ -27,7 +27,7 @@ use crate::lessons::course::markup::Phrase;
 use crate::lessons::course::picture::Picture;
 use crate::lessons::course::player::Player;
 use crate::lessons::course::script::{ScriptRun, Segment};
-use crate::lessons::course::{self, Story};
+use crate::lessons::course::{self, CourseLesson};
 use crate::lessons::meter::Meter;
 use crate::sim::script::directive::{self, Payload};
 
@@ -55,7 +55,7 @@ struct Slide {
 
 #[derive(Debug)]
 enum Source {
-    Story(Box<Player>),
+    Lesson(Box<Player>),
     Script(Box<ScriptRun>, Vec<Segment>),
 }
 
@@ -96,26 +96,26 @@ impl Shown {
 }
 
 impl Deck {
-    fn of_story(story: Story, slides: Vec<Slide>, is_authored: bool) -> Deck {
+    fn of_lesson(lesson: CourseLesson, slides: Vec<Slide>, is_authored: bool) -> Deck {
         Deck {
             slides,
             is_authored,
             solution: String::new(),
-            source: Source::Story(Box::new(Player::resume(
-                Arc::new(story),
+            source: Source::Lesson(Box::new(Player::resume(
+                Arc::new(lesson),
                 LessonProgress::default(),
             ))),
         }
     }
 
-    pub fn story(&self) -> Option<&Story> {
-        let Source::Story(player) = &self.source else { return None };
-        Some(&player.story)
+    pub fn course_lesson(&self) -> Option<&CourseLesson> {
+        let Source::Lesson(player) = &self.source else { return None };
+        Some(&player.lesson)
     }
 
     /// Computes the runs up to a stop. Returns `false`, and keeps none of them, if the meter stops that.
     pub fn reach(&mut self, stop: TalkPosition, meter: &Meter) -> bool {
-        let Source::Story(player) = &mut self.source else { return true };
+        let Source::Lesson(player) = &mut self.source else { return true };
         let mut ahead = player.clone();
         ahead.meter = meter.clone();
         ahead.solved_turn(self.slides[stop.beat].index);
@@ -132,7 +132,7 @@ impl Deck {
     pub fn show(&mut self, stop: TalkPosition) -> Shown {
         let slide = &self.slides[stop.beat];
         let player = match &mut self.source {
-            Source::Story(player) => player,
+            Source::Lesson(player) => player,
             Source::Script(run, segments) => {
                 let (frames, session) = run.frames(&segments[slide.index]);
                 let (headline, sentence) =
@@ -151,22 +151,22 @@ impl Deck {
                 };
             }
         };
-        let (story, is_asking) = (player.story.clone(), stop.phase == Phase::Begins);
+        let (lesson, is_asking) = (player.lesson.clone(), stop.phase == Phase::Begins);
         let before = self.slides[..stop.beat].last();
         let turn = player.solved_turn(slide.index);
         let session = turn.session(is_asking).clone();
-        let is_new = before.is_some_and(|it| begins_run(&story, it.index, slide.index));
+        let is_new = before.is_some_and(|it| begins_run(&lesson, it.index, slide.index));
         let mut shown = Shown {
             stage: slide.stage,
             new_run: is_new.then(|| run_title(turn.picture(), &session)),
             stays_for_question: self.slides.get(stop.beat + 1).is_some_and(|next| {
-                next.question.is_some() && !begins_run(&story, slide.index, next.index)
+                next.question.is_some() && !begins_run(&lesson, slide.index, next.index)
             }),
             headline: slide.headline.clone(),
             sentence: Phrase::of(&slide.caption, turn.picture()),
             question: slide.question.as_ref().map(|it| Phrase::of(it, &turn.subject)),
             frames: turn.frames.clone(),
-            cast: story.steps[turn.place.0].cast.clone(),
+            cast: lesson.steps[turn.place.0].cast.clone(),
             session,
             runs: turn.sessions(is_asking),
         };
@@ -213,9 +213,9 @@ impl Deck {
 }
 
 /// Returns whether a run begins after the beat `before`, up to and including `beat`.
-fn begins_run(story: &Story, before: usize, beat: usize) -> bool {
-    let mut places = story.beats().take(beat + 1).skip(before + 1).map(|it| it.0);
-    places.any(|(step, beat)| beat == 0 && story.steps[step].setup.is_some())
+fn begins_run(lesson: &CourseLesson, before: usize, beat: usize) -> bool {
+    let mut places = lesson.beats().take(beat + 1).skip(before + 1).map(|it| it.0);
+    places.any(|(step, beat)| beat == 0 && lesson.steps[step].setup.is_some())
 }
 
 /// Runs that are side by side have their titles in the picture.
@@ -231,7 +231,7 @@ fn is_empty_diagram(picture: &Picture) -> bool {
 
 impl Talk {
     /// Like `deck`, but without the cost of playing a script, for which it returns `None`.
-    pub(crate) fn story_deck(&self) -> Option<Deck> {
+    pub(crate) fn lesson_deck(&self) -> Option<Deck> {
         let carried = self.runs.first()?.with.as_deref()?;
         directive::unwrap(carried).is_none().then(|| self.deck())?
     }

@@ -17,17 +17,17 @@ pub(super) fn explained(problem: Problem) -> String {
 }
 
 impl Deck {
-    /// Explains what `find` finds in the story's usage, each after the name of its slide.
+    /// Explains what `find` finds in the lesson's usage, each after the name of its slide.
     pub fn usage_problems(&self, find: fn(&Usage) -> Vec<Problem>) -> Vec<String> {
-        let Some(story) = self.story() else { return Vec::new() };
+        let Some(lesson) = self.course_lesson() else { return Vec::new() };
         let slide = |problem: &Problem| {
             let [Field("steps"), Item(step), ..] = problem.path[..] else { return None };
             let beat =
                 if let [_, _, Field("beats"), Item(it), ..] = problem.path[..] { it } else { 0 };
-            let first = story.beats().position(|(place, _)| place == (step, beat))?;
+            let first = lesson.beats().position(|(place, _)| place == (step, beat))?;
             Some(format!("{}: ", self.slides.iter().find(|it| it.index >= first)?.name))
         };
-        let problems = find(&Usage::of(Arc::new(story.clone()))).into_iter();
+        let problems = find(&Usage::of(Arc::new(lesson.clone()))).into_iter();
         problems.map(|it| slide(&it).unwrap_or_default() + &explained(it)).collect()
     }
 

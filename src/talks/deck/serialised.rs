@@ -1,6 +1,6 @@
 //! Recognises a talk of slides that a program has serialised, directive and all.
 
-use super::{of_script, of_story, read};
+use super::{of_lesson, of_script, read};
 use crate::lessons::course;
 use crate::lessons::format::ScenarioRef;
 use crate::sim::script::directive::{self, Payload};
@@ -14,7 +14,7 @@ pub(in crate::talks) fn is_serialised(talk: &Talk) -> bool {
         if let Some(source) = Payload::Talk.unwrap(carried) {
             read(&talk.title, source).ok()
         } else if let Some(source) = Payload::Lesson.unwrap(carried) {
-            Some(of_story(&course::read(&talk.title, source).ok()?, source))
+            Some(of_lesson(&course::read(&talk.title, source).ok()?, source))
         } else {
             directive::unwrap(carried)?;
             run.scenario().check().ok()?;

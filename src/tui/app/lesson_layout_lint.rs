@@ -27,9 +27,10 @@ pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
     else {
         return (Vec::new(), Vec::new());
     };
-    if let Some(story) = lesson.story() {
-        let warnings =
-            course::unknown_names(&story).into_iter().chain(course::check(story, &state.context()));
+    if let Some(course_lesson) = lesson.course_lesson() {
+        let warnings = course::unknown_names(&course_lesson)
+            .into_iter()
+            .chain(course::check(course_lesson, &state.context()));
         return (Vec::new(), warnings.map(|it| it.warning(name, text)).collect());
     }
     let mut problems: Vec<Problem> = Vec::new();

@@ -88,7 +88,7 @@ pub(crate) fn perform(state: &mut State, command: Command) {
     if command.is_contextual() {
         return controllers::common_keys::perform(state, command);
     }
-    controllers::navigate_talk::experiment_with(state, command);
+    controllers::navigate_talk::take_over_run(state, command);
     let is_taken = match (&state.over, state.front()) {
         (Some(Overlay::Help(scroll)), _) => return update_help(state, *scroll, command),
         (Some(Overlay::Share(_)), _) => offer_to_share_dialog(state, command),

@@ -40,7 +40,7 @@ const LIST_BUTTONS: [(&str, &str); 3] = [("up", "move"), ("down", "move"), ("ent
 
 /// The lab's commands that have a button even while the footer leaves them out.
 const LAB_BUTTONS: [(Command, &str); 12] = [
-    (Command::Experiment, "experiment"),
+    (Command::LabExperiment, "experiment"),
     (Command::Action(Action::Next), "step"),
     (Command::Action(Action::Details), "details"),
     (Command::Manual, "manual"),
@@ -98,7 +98,7 @@ fn offered_buttons(context: &Context<'_>, offers: &[screen::Offer]) -> Vec<Butto
         for command in offer.commands.iter().copied() {
             let class = match command {
                 // In a lesson, a digit is the number of a choice.
-                Command::Action(Action::Class(digit)) if context.front.scope() != Scope::Story => {
+                Command::Action(Action::Class(digit)) if context.front.scope() != Scope::Course => {
                     action::classes(digit).next()
                 }
                 _ => None,

@@ -14,7 +14,7 @@ use crate::lessons::course::format::{Member, path};
 use crate::lessons::course::picture::STAGES;
 use crate::lessons::course::player::Player;
 use crate::lessons::course::usage::Usage;
-use crate::lessons::course::{self, Story, markup};
+use crate::lessons::course::{self, CourseLesson, markup};
 use crate::lessons::{COURSE, LESSONS, LessonProgress, glossary};
 use crate::tui::cast::motion;
 use crate::tui::oncall::excerpt;
@@ -31,9 +31,9 @@ fn names(terms: Vec<String>) -> impl Iterator<Item = &'static str> {
 
 /// Lists the terms that the course introduces before `own`. A lesson outside the course follows all of
 /// it, but its learners do not yet know the terms that it introduces itself.
-fn known_before(own: &Story) -> Terms {
+fn known_before(own: &CourseLesson) -> Terms {
     let course = LESSONS[..COURSE].iter().filter_map(|(name, text)| course::read(name, text).ok());
-    let course: Vec<Story> = course.take_while(|it| it.title != own.title).collect();
+    let course: Vec<CourseLesson> = course.take_while(|it| it.title != own.title).collect();
     let mut known: Terms = course.iter().flat_map(|it| names(it.terms())).collect();
     if course.len() == COURSE {
         names(own.terms()).for_each(|it| _ = known.remove(it));
@@ -81,7 +81,7 @@ fn look(
 }
 
 /// Lists the dashboards whose case or probed node does not exist.
-pub(crate) fn unknown_names(story: &Story) -> Vec<Problem> {
+pub(crate) fn unknown_names(lesson: &CourseLesson) -> Vec<Problem> {
     let wrong = |member: &Member| {
         let Member::Dashboard { case, probed, .. } = member else { return None };
         let Some(dashboard) = excerpt::deal(member) else {
@@ -94,7 +94,7 @@ pub(crate) fn unknown_names(story: &Story) -> Vec<Problem> {
         Some(unknown_name_error(&[Field("probed")], name, "a node of this case", nodes))
     };
     let mut problems = Vec::new();
-    for (k, step) in story.steps.iter().enumerate() {
+    for (k, step) in lesson.steps.iter().enumerate() {
         problems.extend(step.cast.iter().enumerate().filter_map(|(index, member)| {
             Some(wrong(member)?.under(&[Field("steps"), Item(k), Field("cast"), Item(index)]))
         }));
@@ -103,14 +103,14 @@ pub(crate) fn unknown_names(story: &Story) -> Vec<Problem> {
 }
 
 /// Lists what depends on how we draw and label things, and so can only be a warning.
-pub(crate) fn check(story: Arc<Story>, context: &Context<'_>) -> Vec<Problem> {
-    let (mut known, mut problems) = (known_before(&story), Vec::new());
+pub(crate) fn check(lesson: Arc<CourseLesson>, context: &Context<'_>) -> Vec<Problem> {
+    let (mut known, mut problems) = (known_before(&lesson), Vec::new());
     // The chain names its stages from the start, also in the lesson that defines them.
     known.extend(STAGES);
     let mut screen =
-        LessonScreen::new(String::new(), Player::resume(story.clone(), LessonProgress::default()));
-    let mut usage = Usage::new(story.clone());
-    Player::visit_all(story, &mut |open, outcomes| {
+        LessonScreen::new(String::new(), Player::resume(lesson.clone(), LessonProgress::default()));
+    let mut usage = Usage::new(lesson.clone());
+    Player::visit_all(lesson, &mut |open, outcomes| {
         usage.observe(open, outcomes);
         known.extend(names(markup::terms(&open.beat().text())));
         let insides = (0..).map(|index| open.beat().choice_path(index).to_vec());

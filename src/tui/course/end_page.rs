@@ -43,9 +43,10 @@ fn offers(screen: &LessonScreen) -> Vec<String> {
             .and_then(|it| builtin::field(it.1, "title"))
             .unwrap_or("")
     };
-    let story = &screen.player.story;
-    let exercises = story.exercises.iter().map(|it| title(LESSONS, it).to_owned());
-    let moments = story.moments.iter().map(|it| format!("Textbook moment: {}", title(MOMENTS, it)));
+    let lesson = &screen.player.lesson;
+    let exercises = lesson.exercises.iter().map(|it| title(LESSONS, it).to_owned());
+    let moments =
+        lesson.moments.iter().map(|it| format!("Textbook moment: {}", title(MOMENTS, it)));
     exercises.chain(moments).zip(1..).map(|(title, key)| format!("{key} {title}")).collect()
 }
 
@@ -88,39 +89,39 @@ fn path_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
 
 /// Lists each label with its text.
 pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
-    let (story, score) = (&screen.player.story, screen.player.score());
+    let (lesson, score) = (&screen.player.lesson, screen.player.score());
     let result = format!(
         "{} of {} questions right, not counting predictions and tasks.",
         score.right, score.asked
     );
     let verdict = match score.asked {
-        0 => ("Done", story.goal.clone()),
-        _ if screen.player.shortfall() == 0 => ("Passed", format!("{result} {}", story.goal)),
-        _ if screen.player.passes() => ("Passed", format!("You passed the retry. {}", story.goal)),
+        0 => ("Done", lesson.goal.clone()),
+        _ if screen.player.shortfall() == 0 => ("Passed", format!("{result} {}", lesson.goal)),
+        _ if screen.player.passes() => ("Passed", format!("You passed the retry. {}", lesson.goal)),
         _ if screen.player.shortfall() == 1 => {
             ("Almost there", format!("One more question to pass. You got {result}"))
         }
-        _ => ("Not passed", format!("{result} You need {}.", story.pass_mark())),
+        _ => ("Not passed", format!("{result} You need {}.", lesson.pass_mark())),
     };
     let missed = (!screen.player.passes()).then(|| ("Missed", missed(screen)));
     let offers = offers(screen).join("\n");
     let practice = screen.exercise().map(ending::practice);
-    let incident = story.incident.as_deref().and_then(incidents::find);
+    let incident = lesson.incident.as_deref().and_then(incidents::find);
     let all = [
         Some(verdict),
         retry_offer(screen),
         task_offer(screen),
         path_offer(screen),
         missed,
-        story.takeaway.clone().map(|it| ("Remember", it)),
-        Some(("Terms", story.terms().join(", "))).filter(|it| !it.1.is_empty()),
+        lesson.takeaway.clone().map(|it| ("Remember", it)),
+        Some(("Terms", lesson.terms().join(", "))).filter(|it| !it.1.is_empty()),
         Some(("Try it", offers)).filter(|it| !it.1.is_empty()),
         practice.map(|it| ("Practice", it)),
         incident.map(|it| ("Real outage", it.title.clone())),
         screen
             .next_lesson()
             .map(|it| ("Next", crate::tui::widgets::styled_row::capitalised(&lessons::label(it)))),
-        Some((SOURCES, story.sources.join("\n"))),
+        Some((SOURCES, lesson.sources.join("\n"))),
     ];
     all.into_iter().flatten().map(|(label, text)| (label.to_owned(), text)).collect()
 }

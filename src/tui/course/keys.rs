@@ -37,7 +37,7 @@ impl LessonScreen {
         if self.next_stop.is_some() {
             return None;
         }
-        lessons::next_in_course(&self.name).or(self.player.story.next.as_deref())
+        lessons::next_in_course(&self.name).or(self.player.lesson.next.as_deref())
     }
 
     /// Returns the task that follows the lesson. The 30-minute path has no time for it.
@@ -84,7 +84,7 @@ impl LessonScreen {
                 vec![Request::Practise(self.exercise().map(|_| self.name.clone())?)]
             }
             Command::OpenIncident => {
-                let start = builtin_content::open_incident(self.player.story.incident.as_ref()?);
+                let start = builtin_content::open_incident(self.player.lesson.incident.as_ref()?);
                 vec![start.map_or_else(Request::Say, Request::Open)]
             }
             Command::UP | Command::DOWN => {
@@ -97,12 +97,12 @@ impl LessonScreen {
             }
             _ => {
                 let index = CLASSES.iter().position(|it| *it == command)?;
-                let story = &self.player.story;
-                if let Some(name) = story.exercises.get(index) {
+                let lesson = &self.player.lesson;
+                if let Some(name) = lesson.exercises.get(index) {
                     return Some(open(name));
                 }
                 let start =
-                    builtin_content::named(story.moments.get(index - story.exercises.len())?);
+                    builtin_content::named(lesson.moments.get(index - lesson.exercises.len())?);
                 vec![start.map_or_else(Request::Say, Request::Open)]
             }
         })
@@ -173,7 +173,7 @@ impl LessonScreen {
             REPLAY => self.begin_motion(LEAD_US * 2 / 3),
             Command::OpenLab => {
                 let mut lab =
-                    Lab::new(self.lesson().session().clone(), self.player.story.title.clone());
+                    Lab::new(self.lesson().session().clone(), self.player.lesson.title.clone());
                 lab.running = false;
                 if let Some(at) = self.lesson().turn().picture().sample() {
                     lab.show_sample(at);
@@ -206,7 +206,7 @@ impl LessonScreen {
 
 impl Commands for LessonScreen {
     fn scope(&self) -> Scope {
-        Scope::Story
+        Scope::Course
     }
 
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
@@ -219,7 +219,7 @@ impl Commands for LessonScreen {
                 _ => "next lesson",
             };
             let (leave, has_failed) = ("Leaves this lesson.", !player.passes());
-            let offers = player.story.exercises.len() + player.story.moments.len();
+            let offers = player.lesson.exercises.len() + player.lesson.moments.len();
             let has_task = self.task().is_some();
             let retry = Offer::new(&[Command::OPEN], "retry", "Asks only what you need to pass.");
             let task = Offer::new(&[self.task_command()], "your turn", "Opens this lesson's task.");
@@ -238,7 +238,7 @@ impl Commands for LessonScreen {
                 }),
                 self.exercise().map(|_| Offer::of(Command::Practise, "practise")),
                 player
-                    .story
+                    .lesson
                     .incident
                     .as_ref()
                     .map(|_| Offer::of(Command::OpenIncident, "real outage")),

@@ -17,7 +17,7 @@ use ratatui::layout::Rect;
 
 pub(crate) use check::{check, unknown_names};
 
-use crate::lessons::course::Story;
+use crate::lessons::course::CourseLesson;
 use crate::lessons::course::format::Member;
 use crate::lessons::course::player::Player;
 use crate::lessons::short_path::Stop;
@@ -65,9 +65,9 @@ impl LessonScreen {
         screen
     }
 
-    pub fn revise(&mut self, story: Arc<Story>) {
-        if story != self.player.story {
-            self.player.revise(story);
+    pub fn revise(&mut self, lesson: Arc<CourseLesson>) {
+        if lesson != self.player.lesson {
+            self.player.revise(lesson);
             self.begin_motion(0);
         }
     }
@@ -103,7 +103,7 @@ impl LessonScreen {
 
 impl Screen for LessonScreen {
     fn name(&self) -> &str {
-        &self.player.story.title
+        &self.player.lesson.title
     }
 
     fn handle(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {

@@ -28,7 +28,7 @@ const ROOMY_FROM: u16 = 20;
 pub(super) fn title(screen: &LessonScreen) -> String {
     let index = LESSONS[..COURSE].iter().position(|it| it.0 == screen.name);
     let number = index.map(|it| format!("{}  ", it + 1)).unwrap_or_default();
-    number + &screen.player.story.title + if screen.failed.is_some() { ": retry" } else { "" }
+    number + &screen.player.lesson.title + if screen.failed.is_some() { ": retry" } else { "" }
 }
 
 /// Draws the keys that fit into the last row, or a notice instead. Returns what is left above.
@@ -81,8 +81,8 @@ impl Layout<'_> {
 
     /// Wraps the puzzle, which the lesson opens with.
     fn puzzle(&self) -> Vec<Spans> {
-        let story = &self.screen.player.story;
-        let text = story.puzzle.as_ref().or(story.question.as_ref());
+        let lesson = &self.screen.player.lesson;
+        let text = lesson.puzzle.as_ref().or(lesson.question.as_ref());
         // Without its label, it would be read as the caption of the first picture.
         let text = text.map(|it| format!("Puzzle: {it}")).unwrap_or_default();
         let mut rows = spans::paragraph(StyleRole::Accent, &text, self.width().into());

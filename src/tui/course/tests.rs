@@ -171,7 +171,7 @@ fn an_answered_question_keeps_its_premise_and_its_picture() {
     };
     for (name, _) in &LESSONS[..COURSE] {
         let state = begin(name);
-        Player::visit_all(lesson(&state).player.story.clone(), &mut |open, outcomes| {
+        Player::visit_all(lesson(&state).player.lesson.clone(), &mut |open, outcomes| {
             if outcomes.is_empty() {
                 return;
             }
@@ -206,14 +206,15 @@ fn the_last_page_offers_the_missed_questions_the_exercises_and_the_moments() {
         state
     };
     let mut state = finished();
-    let (story, page) = (lesson(&state).player.story.clone(), rows(&mut state, (160, 50)).concat());
+    let course_lesson = lesson(&state).player.lesson.clone();
+    let page = rows(&mut state, (160, 50)).concat();
     assert!(page.contains("Not passed") && page.contains("You skipped it"), "{page}");
     app::input(&mut state, Code::Enter);
     assert!(lesson(&state).player.beat().is_scored() && lesson(&state).player.is_open());
 
     for (key, title) in [('1', "stale read"), ('3', "Textbook moment")] {
         let mut state = finished();
-        assert!(story.exercises.len() == 2 && page.contains(title), "{page}");
+        assert!(course_lesson.exercises.len() == 2 && page.contains(title), "{page}");
         app::input(&mut state, Code::Char(key));
         let lab = state.shown_lab().expect("it has opened");
         assert_eq!(lab.guide.is_some(), key == '1');
@@ -241,7 +242,7 @@ fn the_keys_finish_every_lesson_and_the_median_screen_has_at_most_70_words() {
             let may_go_on = lesson(&state).player.may_go_on();
             app::input(&mut state, if may_go_on { Code::Enter } else { Code::Char('x') });
         }
-        if lesson(&state).player.story.incident.is_some() {
+        if lesson(&state).player.lesson.incident.is_some() {
             app::input(&mut state, Code::Char('i'));
             assert!(rows(&mut state, (120, 36)).concat().contains(" UTC"), "{name}");
             incidents += 1;

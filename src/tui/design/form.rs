@@ -13,7 +13,7 @@ const COSTS_MAX: usize = 60;
 
 pub(super) fn brief<'a>(frame: &Frame<'a, '_>, brief: &Brief) -> Vec<Row<'a>> {
     let mut rows = vec![frame.heading("THE BRIEF", &[], frame.width())];
-    rows.extend(frame.paragraph(StyleRole::Text, &brief.story));
+    rows.extend(frame.paragraph(StyleRole::Text, &brief.description));
     let must = frame.row().say(StyleRole::Title, "Must ");
     rows.extend(
         brief.requirements.iter().flat_map(|it| frame.hanging(&must, StyleRole::Text, &it.0)),

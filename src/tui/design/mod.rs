@@ -186,7 +186,7 @@ impl Screen for Designer {
             return self.challenges[self.selected].brief.title.clone();
         };
         match (it.page, &it.report) {
-            (Page::Question | Page::Answer, _) => it.brief.story.clone(),
+            (Page::Question | Page::Answer, _) => it.brief.description.clone(),
             (Page::Results, Some(report)) => report.summary.join(" "),
             (Page::Results, None) => "Please wait.".to_owned(),
             (Page::Form, _) => it.brief.settings(&it.design).swap_remove(it.option),

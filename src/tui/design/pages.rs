@@ -37,7 +37,8 @@ pub(super) fn list<'a>(frame: &Frame<'a, '_>, designer: &Designer) -> Parts<'a> 
     }
     body.push(frame.row());
     body.extend(
-        frame.paragraph(StyleRole::Muted, &designer.challenges[designer.selected].brief.story),
+        frame
+            .paragraph(StyleRole::Muted, &designer.challenges[designer.selected].brief.description),
     );
     let score = format!("{passed} of {} passed", designer.challenges.len());
     let titles = ["choose a design for a failure model".to_owned()];

@@ -8,7 +8,7 @@ use crate::tui::widgets::spans::{Spans, reflow};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 const HOW_SURE: &str = "How sure are you?";
-const EXPERIMENTS: &str = "Experiments, each from the same moment:";
+const PROBES_HEADING: &str = "Experiments, each from the same moment:";
 
 /// How a page's blocks are laid out.
 #[derive(Clone, Copy)]
@@ -114,7 +114,7 @@ impl Style<'_> {
         for group in blocks.chunk_by(Block::goes_on) {
             sheet.rows.extend((!sheet.rows.is_empty()).then(Spans::new));
             if matches!(group[0], Block::Probe { .. }) {
-                sheet.rows.extend(self.markdown(EXPERIMENTS, StyleRole::Muted));
+                sheet.rows.extend(self.markdown(PROBES_HEADING, StyleRole::Muted));
             }
             sheet.rows.extend(group.iter().flat_map(|it| self.rows(it)));
             let marked: Vec<Choice> = group.iter().filter_map(|it| self.marked(it)).collect();

@@ -43,7 +43,7 @@ pub(crate) enum Command {
     Level(u8),
     CaseLesson,
     NextBrief,
-    Experiment,
+    LabExperiment,
     Manual,
     Moment,
     Write,
@@ -71,10 +71,10 @@ pub(crate) enum Scope {
     Lab,
     /// A talk sees a key first, and leaves it to the lab if it has no use for it now.
     Talk,
-    /// A lesson does the same.
-    Lesson,
-    /// A lesson of format version 3, which has a screen of its own.
-    Story,
+    /// An exercise does the same.
+    Exercise,
+    /// A lesson of the course, which has a screen of its own.
+    Course,
     Menu,
     Taxonomy,
     /// The other full-screen pages: the tables, the lattice and the mechanisms.
@@ -86,10 +86,10 @@ pub(crate) enum Scope {
     Manual,
 }
 
-use Scope::{Debrief, Design, Lab, Manual, Menu, OnCall, Story, Table, Taxonomy};
+use Scope::{Course, Debrief, Design, Lab, Manual, Menu, OnCall, Table, Taxonomy};
 
 pub(crate) const EVERY_SCREEN: &[Scope] =
-    &[Lab, Manual, Story, Menu, Taxonomy, Table, OnCall, Debrief, Design];
+    &[Lab, Manual, Course, Menu, Taxonomy, Table, OnCall, Debrief, Design];
 
 impl Command {
     pub const UP: Command = Command::Action(Action::Move(Arrow::Up));

@@ -1,7 +1,7 @@
 //! One attempt at a task of the course.
 //!
 //! The lab plays the learner's fault as it plays any other. Meanwhile a copy of the run goes ahead
-//! to the goal. If it gets there, the story runs on until then, and otherwise it is cut short. Only
+//! to the goal. If it gets there, the walkthrough runs on until then, and otherwise it is cut short. Only
 //! then does the screen give the result. All real times are in microseconds.
 
 use super::clock::{STEPS_PER_SLICE, Stride};
@@ -228,12 +228,12 @@ impl Lab {
         if !attempt.frames.is_empty() {
             return attempt.outlook.as_ref().map(|_| attempt.goal_time().unwrap_or(usual));
         }
-        let verdict = self.story_of_attempt().map_or(usual, |told| told.walkthrough.verdict_at);
+        let verdict = self.narration_of_attempt().map_or(usual, |told| told.walkthrough.verdict_at);
         Some(verdict.max(attempt.goal_time().unwrap_or_default()))
     }
 
     /// Returns the narration of the learner's latest fault, which a replay has yet to come to.
-    fn story_of_attempt(&self) -> Option<&Narration> {
+    fn narration_of_attempt(&self) -> Option<&Narration> {
         let acted_at = self.attempt()?.acted_at;
         self.pacing
             .narrator
@@ -246,7 +246,7 @@ impl Lab {
     pub(super) fn is_attempt_hurrying(&self) -> bool {
         self.attempt().is_some_and(|attempt| {
             let is_overdue = attempt.is_cut_short()
-                || self.story_of_attempt().is_some_and(Narration::has_verdict);
+                || self.narration_of_attempt().is_some_and(Narration::has_verdict);
             !attempt.frames.is_empty() || is_overdue && !self.pace.is_by_hand()
         })
     }
@@ -264,7 +264,7 @@ impl Lab {
         Stride { target: Some(now + Span((rest.0 * real_us).div_ceil(left_us))), limit: None }
     }
 
-    /// Adds a tick of playback to the attempt, and gives the result if its story has been told.
+    /// Adds a tick of playback to the attempt, and gives the result if its walkthrough has been told.
     pub(super) fn follow_attempt(&mut self, real_us: u64) {
         let Some(attempt) = self.attempt_mut().filter(|own| own.phase == Phase::Playing) else {
             return;
@@ -287,7 +287,9 @@ impl Lab {
     }
 
     fn move_verdict_to_goal(&mut self) {
-        let (Some(attempt), Some(_)) = (self.attempt(), self.story_of_attempt()) else { return };
+        let (Some(attempt), Some(_)) = (self.attempt(), self.narration_of_attempt()) else {
+            return;
+        };
         let at = match attempt.outlook {
             Some(Outlook::Reaches(at)) => at,
             // The long wait for a detector's verdict would flatten its chart.
@@ -302,7 +304,7 @@ impl Lab {
     /// Goes to the result at once.
     pub(super) fn skip_to_result(&mut self) {
         let acted_at = self.attempt().map_or(Instant::ZERO, |attempt| attempt.acted_at);
-        // A replay has no story of the last fault until it gets there.
+        // A replay has no walkthrough of the last fault until it gets there.
         if self.session.clock() < acted_at {
             self.advance_slice(acted_at, u64::MAX);
             self.refresh();

@@ -60,7 +60,7 @@ fn dial_of(variant: &RunVariant) -> Option<Dial> {
     }
 }
 
-/// Returns a run as it was when a fault was healed by hand, which ended the fault's story.
+/// Returns a run as it was when a fault was healed by hand, which ended the fault's walkthrough.
 fn until_repair(session: &Session, fault: &Fault) -> Session {
     let mut then = session.clone();
     if let Some((_, healed)) = session.fault_history(fault.id).healed
@@ -151,7 +151,7 @@ impl Lab {
         }
     }
 
-    /// Returns when the two runs can be judged. A comparison that is opened before the story's end is
+    /// Returns when the two runs can be judged. A comparison that is opened before the walkthrough's end is
     /// for watching both runs play, and has no such time.
     fn judging_time(
         &self,
@@ -160,9 +160,9 @@ impl Lab {
         suggestion: Option<&Comparison>,
     ) -> Option<Instant> {
         let fault = &run.faults.last()?.fault;
-        let is_told = subject.story.as_ref().is_some_and(|story| {
-            let has_moment = !story.events.is_empty() || subject.finding.is_some();
-            has_moment && !story.occasion.is_repair && story.verdict_at <= run.now
+        let is_told = subject.walkthrough.as_ref().is_some_and(|walkthrough| {
+            let has_moment = !walkthrough.events.is_empty() || subject.finding.is_some();
+            has_moment && !walkthrough.occasion.is_repair && walkthrough.verdict_at <= run.now
         });
         if !is_told && suggestion.is_none() {
             return None;
@@ -249,17 +249,17 @@ impl Lab {
         let occasion = Occasion { fault: fault.clone(), at: fault.at, is_repair: false };
         // The user may have compared before the last step, or after a repair.
         let told = self.pacing.narrator.narration.as_ref().map(|told| &told.walkthrough);
-        let mut story = match told.filter(|story| story.occasion == occasion) {
-            Some(story) => story.clone(),
+        let mut walkthrough = match told.filter(|walkthrough| walkthrough.occasion == occasion) {
+            Some(walkthrough) => walkthrough.clone(),
             None => Walkthrough::find(&until_repair(&self.session, fault), occasion),
         };
-        story.events.retain(|event| event.record() < self.session.next_record());
+        walkthrough.events.retain(|event| event.record() < self.session.next_record());
         // If the leader was replaced first, the steps lack the retry that the defence is about.
         if self
             .compared
             .suggestion
             .is_some_and(|defence| defence.measure == Some(Measure::RepeatedWork))
-            && story.events.iter().all(|step| step.fact != Fact::RecognisesDuplicate)
+            && walkthrough.events.iter().all(|step| step.fact != Fact::RecognisesDuplicate)
             && let Some(duplicate) = Moment::of_duplicate(&self.session, fault)
         {
             return duplicate;
@@ -268,11 +268,14 @@ impl Lab {
         // Steps in which the cluster copes do not show how it has stopped, or has become unsafe, since.
         let has_stopped = Verdict::of(run, None)
             .is_some_and(|verdict| verdict.outcome == Outcome::Stopped)
-            && story.events.last().is_some_and(|last| story.link(&last.fact) == Link::Reaction)
-            && story.experiment.is_some();
+            && walkthrough
+                .events
+                .last()
+                .is_some_and(|last| walkthrough.link(&last.fact) == Link::Reaction)
+            && walkthrough.lab_experiment.is_some();
         let is_beside_steps =
-            has_stopped || !story.is_unsafe && named.is_some_and(Finding::is_safety);
-        if !is_beside_steps && let Some(step) = Moment::deciding(&self.session, &story) {
+            has_stopped || !walkthrough.is_unsafe && named.is_some_and(Finding::is_safety);
+        if !is_beside_steps && let Some(step) = Moment::deciding(&self.session, &walkthrough) {
             return step;
         }
         match named {

@@ -11,7 +11,7 @@ use crate::faults::{self, FaultSpec, Variant};
 use crate::lab::Session;
 use crate::lab::assessment::properties;
 use crate::lessons::course::picture::Picture;
-use crate::lessons::course::{self, Story, film};
+use crate::lessons::course::{self, CourseLesson, film};
 use crate::lessons::format::{LessonStep, Move, Task};
 use crate::lessons::{self, GUIDED_CASE, LESSONS, Predicate, TASKS};
 use crate::oncall::Class;
@@ -41,7 +41,7 @@ fn solution_faults(task: &Task) -> Vec<&FaultSpec> {
 
 /// Returns the frames of the first task's run since `start`, in the picture of the first lesson.
 pub(super) fn first_frames(session: &Session, start: Instant) -> Vec<Picture> {
-    static LESSON: LazyLock<Option<Story>> =
+    static LESSON: LazyLock<Option<CourseLesson>> =
         LazyLock::new(|| course::read(LESSONS[0].0, LESSONS[0].1).ok());
     let Some(lesson) = &*LESSON else { return Vec::new() };
     let mut step = lesson.steps[0].clone();

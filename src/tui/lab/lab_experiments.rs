@@ -4,7 +4,7 @@ use super::{Lab, new_branch_message};
 use crate::faults;
 use crate::lab::assessment::{AssessedFault, Assessment};
 use crate::lab::{Fault, Origin, RunCommand};
-use crate::narration::lab_experiments::{self, Comparison, Experiment, Tour};
+use crate::narration::lab_experiments::{self, Comparison, LabExperiment, Tour};
 use crate::narration::walkthrough::Verdict;
 use crate::oracles::Finding;
 use crate::sim::Instant;
@@ -21,7 +21,7 @@ const REPAIR_US: u64 = 4_000_000;
 #[derive(Debug, Default)]
 pub(super) struct TourProgress {
     /// The faults that have had a walkthrough, each with the experiment whose events it showed.
-    pub shown: Vec<(Fault, &'static Experiment)>,
+    pub shown: Vec<(Fault, &'static LabExperiment)>,
     /// The latest fault for which a comparison was suggested, and one has been opened.
     pub compared: Option<Fault>,
     /// The classes that were tried before a violation, if the user has restarted to go on with the others.
@@ -38,7 +38,7 @@ impl Lab {
         &self,
         run: &Assessment<'_>,
         fault: &AssessedFault,
-        experiment: &Experiment,
+        experiment: &LabExperiment,
     ) -> bool {
         let is_alike =
             faults::variant(&fault.fault.spec).name == faults::variant(&experiment.fault).name;
@@ -47,16 +47,16 @@ impl Lab {
         experiment.matches(run, fault) || is_alike && has_shown
     }
 
-    fn untried_experiment(&self, run: &Assessment<'_>) -> Option<&'static Experiment> {
+    fn untried_lab_experiment(&self, run: &Assessment<'_>) -> Option<&'static LabExperiment> {
         let is_new =
-            |it: &&Experiment| !run.faults.iter().any(|fault| self.counts_as(run, fault, it));
-        self.tour()?.experiments().into_iter().find(is_new)
+            |it: &&LabExperiment| !run.faults.iter().any(|fault| self.counts_as(run, fault, it));
+        self.tour()?.lab_experiments().into_iter().find(is_new)
     }
 
     /// Returns the next experiment, or why none can begin.
-    pub(crate) fn next_experiment(&self) -> Result<&'static Experiment, &'static str> {
+    pub(crate) fn next_lab_experiment(&self) -> Result<&'static LabExperiment, &'static str> {
         self.tour().ok_or(NO_TOUR)?;
-        match self.untried_experiment(&Assessment::with_scene(&self.session, &self.scene)) {
+        match self.untried_lab_experiment(&Assessment::with_scene(&self.session, &self.scene)) {
             None => Err("This run has had both experiments. Restart it, or change the protocol."),
             Some(_) if self.has_fault() => {
                 Err("Another fault would spoil the experiment. Wait for it to end, or heal it.")
@@ -66,8 +66,8 @@ impl Lab {
     }
 
     /// Lets the cluster settle, and injects the next experiment's fault. Returns a message, if any.
-    pub(crate) fn begin_experiment(&mut self) -> Option<String> {
-        let fault = self.next_experiment().ok()?.fault.clone();
+    pub(crate) fn begin_lab_experiment(&mut self) -> Option<String> {
+        let fault = self.next_lab_experiment().ok()?.fault.clone();
         let settled =
             lab_experiments::settled_at(&Assessment::with_scene(&self.session, &self.scene));
         // After a rewind, the old future's next command must not happen on the way.
@@ -146,13 +146,13 @@ impl Lab {
     /// Returns what the hint has to say about the experiments, if anything.
     pub(super) fn tour_step(&self, run: &Assessment<'_>) -> Option<TourStep> {
         let (latest, told) = (run.faults.last(), self.pacing.narrator.narration.as_ref());
-        let experiments = || self.tour().into_iter().flat_map(Tour::experiments);
+        let experiments = || self.tour().into_iter().flat_map(Tour::lab_experiments);
         let experiment =
             latest.and_then(|fault| experiments().find(|it| self.counts_as(run, fault, it)));
         let is_told = self.pacing.narrator.is_searching() && self.running
             || told.is_some_and(|told| matches!(told.stage, Stage::Events(_)));
         let repaired = self.pacing.narrator.repaired();
-        // The next experiment does not wait for the whole story of a repair.
+        // The next experiment does not wait for the whole walkthrough of a repair.
         if let Some(fault) = repaired
             && is_told
             && experiment.is_none()
@@ -205,11 +205,11 @@ impl Lab {
                 || run.now < lab_experiments::settled_at(run)
                     && self.pacing.wait.is_shorter_than(REPAIR_US)
         });
-        match (run.active_fault(), self.untried_experiment(run)) {
+        match (run.active_fault(), self.untried_lab_experiment(run)) {
             (Some(fault), _) => {
-                let has_story = told.is_some_and(|told| !told.walkthrough.events.is_empty());
+                let has_steps = told.is_some_and(|told| !told.walkthrough.events.is_empty());
                 let is_own = fault.fault.origin == Origin::Hand && !fault.is_armed;
-                ((has_story || has_compared) && is_own && !has_question).then_some(TourStep::Heal)
+                ((has_steps || has_compared) && is_own && !has_question).then_some(TourStep::Heal)
             }
             (None, _) if has_compared && experiment.is_none() => Some(TourStep::Done),
             (None, _) if !self.tour_progress.tried.is_empty() => Some(TourStep::Done),

@@ -227,7 +227,7 @@ impl LessonController {
     /// Advances the run towards `target`, stopping early if the current lesson step completes.
     /// Returns `false` if `moves_max` simulation steps were not enough.
     pub fn advance(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
-        // The story of an attempt may go on after its goal.
+        // The walkthrough of an attempt may go on after its goal.
         if self.attempt().is_some() && self.tutor.is_closed() {
             return session.advance_to(target, moves_max);
         }

@@ -194,7 +194,7 @@ impl Lab {
         }
         let waited_us = narrator.shown_us;
         let (walkthrough, shots) = forecast.walkthrough(latest.occasion.clone(), waited_us);
-        if let Some(experiment) = walkthrough.experiment {
+        if let Some(experiment) = walkthrough.lab_experiment {
             self.tour_progress.shown.push((latest.occasion.fault.clone(), experiment));
         }
         if !shots.is_empty() {
@@ -245,7 +245,7 @@ impl Lab {
             (*stage, walkthrough.verdict_at, self.pacing.narrator.shots.last()?);
         // Participants remember how a transaction ended, so its picture never goes out of date.
         let is_lasting = self.session.facts().runs_transactions
-            && (walkthrough.experiment.is_some() || walkthrough.is_unsafe);
+            && (walkthrough.lab_experiment.is_some() || walkthrough.is_unsafe);
         let shot = self.pacing.narrator.shots.iter().find(|it| now < it.ends);
         let is_read = stage == Stage::Events(walkthrough.events.len())
             && self.pacing.narrator.shown_us >= LAST_EVENT_US;
@@ -254,7 +254,7 @@ impl Lab {
             // Such a shot would still list its messages beneath the verdict, seconds later.
             if !last.topic().is_passing()
                 && !last.topic().is_news()
-                && walkthrough.experiment.is_none()
+                && walkthrough.lab_experiment.is_none()
             {
                 self.pacing.follower.focus.shot = None;
             }

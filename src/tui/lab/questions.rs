@@ -16,7 +16,7 @@ const CAUSES_MAX: usize = 6;
 
 #[derive(Debug, Default)]
 pub(crate) struct Questions {
-    /// The first page, if the subject has a story to tell.
+    /// The first page, if the subject has a walkthrough to tell.
     recap: Option<Recap>,
     /// The other pages.
     causes: Vec<Question>,
@@ -93,9 +93,10 @@ impl Questions {
             let now = Moment { at: run.now, topic: Topic::Background, event: None };
             questions.graph = Some(Still::of(run.session, &now));
         }
-        questions.follows_lie = subject.story.as_ref().is_some_and(|story| story.is_unsafe)
-            && run.fault().is_some_and(AssessedFault::is_byzantine);
-        // The causes of a failure may be about another fault than the story is.
+        questions.follows_lie =
+            subject.walkthrough.as_ref().is_some_and(|walkthrough| walkthrough.is_unsafe)
+                && run.fault().is_some_and(AssessedFault::is_byzantine);
+        // The causes of a failure may be about another fault than the walkthrough is.
         let is_latent = run.fault().is_some_and(|fault| fault.activated.is_none());
         let may_stray = is_latent || subject.is_cleared || run.other_fault().is_some();
         if !subject.steps().is_empty() || first.is_none() || may_stray {
@@ -182,14 +183,14 @@ impl Questions {
     }
 }
 
-/// Returns the latest error that a mechanism has masked, unless the subject's story accounts for that.
+/// Returns the latest error that a mechanism has masked, unless the subject's walkthrough accounts for that.
 fn masked_error(run: &Assessment<'_>, subject: &Subject) -> Option<Finding> {
     if !subject.steps().is_empty() {
         return None;
     }
     let mut masked = contained(run.session, &[].into());
-    if let Some(story) = &subject.story {
-        masked.retain(|episode| episode.faults.contains(&story.occasion.fault.id));
+    if let Some(walkthrough) = &subject.walkthrough {
+        masked.retain(|episode| episode.faults.contains(&walkthrough.occasion.fault.id));
     }
     masked.pop().map(|episode| episode.finding)
 }

@@ -49,25 +49,25 @@ fn sentence(text: &str) -> String {
 }
 
 impl Recap {
-    /// Returns `None` if the subject has no story.
+    /// Returns `None` if the subject has no walkthrough.
     pub fn of(
         run: &Assessment<'_>,
         subject: &Subject,
         containment: Option<&Containment>,
     ) -> Option<Recap> {
-        let story = subject.story.as_ref()?;
+        let walkthrough = subject.walkthrough.as_ref()?;
         let verdict = Verdict::of(run, None);
-        let id = story.occasion.fault.id;
+        let id = walkthrough.occasion.fault.id;
         let mut recap = Recap { question: format!("What has {id} done?"), ..Recap::default() };
-        recap.add_faults(run, story);
+        recap.add_faults(run, walkthrough);
         if run.fault()?.activated.is_none() {
             recap.add(Link::Error, &format!("none: the run is the same without {id}"), run.now);
             return Some(recap);
         }
         recap.guarantee = verdict.and_then(|verdict| wording::formal(run.session, verdict));
         recap.verdict = verdict.map(wording::verdict);
-        recap.add_steps(run.session, story);
-        recap.add_direct_error(run, story);
+        recap.add_steps(run.session, walkthrough);
+        recap.add_direct_error(run, walkthrough);
         if subject.is_cleared {
             recap.add(
                 Link::Failure,
@@ -77,8 +77,8 @@ impl Recap {
             return Some(recap);
         }
         // Beside a repair, the harm of a fault that goes on would read as the repair's.
-        if !story.occasion.is_repair || run.other_fault().is_none() {
-            recap.add_harm(run, subject, story);
+        if !walkthrough.occasion.is_repair || run.other_fault().is_none() {
+            recap.add_harm(run, subject, walkthrough);
         }
         let has_failed = recap.entries.iter().any(|entry| entry.link == Link::Failure);
         if let Some(containment) = containment {
@@ -86,9 +86,10 @@ impl Recap {
             let text = wording::containment(run.session, containment);
             recap.add(link, &text, containment.evidence.at());
         }
-        if recap.property.is_none() || subject.finding.is_none() && !story.is_unsafe {
+        if recap.property.is_none() || subject.finding.is_none() && !walkthrough.is_unsafe {
             let outcome = verdict.map(|verdict| verdict.outcome);
-            if let Some(question) = question(run, story, outcome, recap.entries.last()?.link) {
+            if let Some(question) = question(run, walkthrough, outcome, recap.entries.last()?.link)
+            {
                 recap.question = question;
             }
         }
@@ -96,11 +97,11 @@ impl Recap {
     }
 
     /// Adds the violation and the failure that have come with the fault.
-    fn add_harm(&mut self, run: &Assessment<'_>, subject: &Subject, story: &Walkthrough) {
+    fn add_harm(&mut self, run: &Assessment<'_>, subject: &Subject, walkthrough: &Walkthrough) {
         // The steps may go on from the headline's violation to a client's failure.
-        let finding = story.last_violation().or(subject.finding.as_ref());
+        let finding = walkthrough.last_violation().or(subject.finding.as_ref());
         if let Some(finding) = finding.filter(|finding| !subject.is_earlier(finding)) {
-            self.add_finding(run.session, story, finding);
+            self.add_finding(run.session, walkthrough, finding);
         }
         let mut failures = run.current.failures.iter();
         let own = failures
@@ -136,22 +137,22 @@ impl Recap {
         self.entries.push(Entry { link, text: sentence(text), at, illustration: None });
     }
 
-    /// Names the story's fault, and those that share its page.
-    fn add_faults(&mut self, run: &Assessment<'_>, story: &Walkthrough) {
-        let own = &story.occasion.fault;
+    /// Names the walkthrough's fault, and those that share its page.
+    fn add_faults(&mut self, run: &Assessment<'_>, walkthrough: &Walkthrough) {
+        let own = &walkthrough.occasion.fault;
         if run.session.fault_history(own.id).activated.is_none() {
             let text =
                 fault_descriptions::describe_with_status(run.session, own, FaultStatus::Dormant);
             return self.add(Link::Fault, &format!("{text} ({})", own.id), own.at);
         }
-        let ids = involved(run, story);
+        let ids = involved(run, walkthrough);
         if let Some((at, text)) = fault_descriptions::sequence(run.session, &ids, run.now) {
             self.add(Link::Fault, &text, at);
         }
     }
 
     /// Completes the chain if the steps go from the fault straight to the reaction or the failure.
-    fn add_direct_error(&mut self, run: &Assessment<'_>, story: &Walkthrough) {
+    fn add_direct_error(&mut self, run: &Assessment<'_>, walkthrough: &Walkthrough) {
         let opening = self
             .entries
             .iter()
@@ -161,7 +162,7 @@ impl Recap {
             return;
         }
         // A crashed leader is missed as a leader, and not as one node of several.
-        let has_election = story.events.iter().any(|step| step.topic == Topic::Election);
+        let has_election = walkthrough.events.iter().any(|step| step.topic == Topic::Election);
         let mut errors = run.current.errors.iter();
         let leaderless = errors
             .find(|error| has_election && error.finding().is_some_and(properties::is_no_leader));
@@ -181,8 +182,8 @@ impl Recap {
         );
     }
 
-    fn add_steps(&mut self, present: &Session, story: &Walkthrough) {
-        for (number, step) in (1..).zip(&story.events) {
+    fn add_steps(&mut self, present: &Session, walkthrough: &Walkthrough) {
+        for (number, step) in (1..).zip(&walkthrough.events) {
             // A long run forgets its oldest records, and a rewind brings them back.
             let mut rewound = None;
             if present.record(step.record()).is_none() {
@@ -191,7 +192,7 @@ impl Recap {
             }
             let session = rewound.as_ref().unwrap_or(present);
             self.entries.push(Entry {
-                link: story.link(&step.fact),
+                link: walkthrough.link(&step.fact),
                 text: format!("{number}. {}", sentence(&wording::sentence(session, step))),
                 at: step.at,
                 illustration: Some(Illustration::of_step(session, step)),
@@ -200,23 +201,22 @@ impl Recap {
     }
 
     /// Asks about the headline's finding, and adds what the steps leave unsaid about it.
-    fn add_finding(&mut self, session: &Session, story: &Walkthrough, finding: &Finding) {
+    fn add_finding(&mut self, session: &Session, walkthrough: &Walkthrough, finding: &Finding) {
         self.property = Some(finding.property);
         let said = statements::of(session, finding, &ValueNames::of_run(session));
         // A participant's finding is about its oldest transaction, which may be another.
         let is_blocked =
-            story.events.iter().any(|step| matches!(step.fact, Fact::KeepLocks { .. }));
+            walkthrough.events.iter().any(|step| matches!(step.fact, Fact::KeepLocks { .. }));
         self.question =
             if is_blocked { "Why are the participants blocked?".to_owned() } else { said.question };
-        if story.events.iter().any(|step| states_finding(&step.fact)) {
+        if walkthrough.events.iter().any(|step| states_finding(&step.fact)) {
             return;
         }
         // Unless the steps lead to it, it would read as their result.
-        let is_apart = !story.is_unsafe
-            && story
-                .events
-                .last()
-                .is_some_and(|last| last.at < finding.at && story.link(&last.fact) != Link::Error);
+        let is_apart = !walkthrough.is_unsafe
+            && walkthrough.events.last().is_some_and(|last| {
+                last.at < finding.at && walkthrough.link(&last.fact) != Link::Error
+            });
         let mut text =
             sentence(&if is_apart { format!("later, {}", said.statement) } else { said.statement });
         if let Some((_, sequel)) = said.sequel {
@@ -246,11 +246,11 @@ impl Recap {
     }
 }
 
-/// Lists the story's fault and those that have acted beside it. A repair has only its
+/// Lists the walkthrough's fault and those that have acted beside it. A repair has only its
 /// own as long as another goes on, because its page then leaves the harm out.
-fn involved(run: &Assessment<'_>, story: &Walkthrough) -> Vec<FaultId> {
-    let own = &story.occasion.fault;
-    let is_alone = story.occasion.is_repair && run.other_fault().is_some();
+fn involved(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Vec<FaultId> {
+    let own = &walkthrough.occasion.fault;
+    let is_alone = walkthrough.occasion.is_repair && run.other_fault().is_some();
     let others = run.faults.iter().rev().filter(|fault| {
         let is_concurrent = fault.healed.is_none_or(|healed| healed > own.at);
         fault.fault.id != own.id && is_concurrent && fault.activated.is_some() && !is_alone
@@ -279,16 +279,16 @@ const fn states_finding(fact: &Fact) -> bool {
 /// Returns a better question than what the fault has done, if the `last` line answers one.
 fn question(
     run: &Assessment<'_>,
-    story: &Walkthrough,
+    walkthrough: &Walkthrough,
     outcome: Option<Outcome<'_>>,
     last: Link,
 ) -> Option<String> {
-    let fault = story.occasion.fault.id;
+    let fault = walkthrough.occasion.fault.id;
     Some(match (last, outcome) {
-        _ if story.occasion.is_repair && involved(run, story).len() > 1 => {
+        _ if walkthrough.occasion.is_repair && involved(run, walkthrough).len() > 1 => {
             "What have the faults done, and what has healing done?".to_owned()
         }
-        _ if story.occasion.is_repair => {
+        _ if walkthrough.occasion.is_repair => {
             format!("What has {fault} done, and what has healing done?")
         }
         (Link::Limit, _) => format!("What has {fault} done, and what limited the harm?"),

@@ -15,8 +15,10 @@ impl Lab {
         let told = self.pacing.narrator.narration.as_ref().map(|told| &told.walkthrough);
         let is_free = self.sets_own_pace() && !self.is_stopped();
         let mut subject = Subject::choose(run, if is_free { told } else { None }, shown);
-        if let Some(story) = subject.story.as_ref().filter(|story| !story.occasion.is_repair) {
-            let blame = self.blames().remove(&story.occasion.fault.id);
+        if let Some(walkthrough) =
+            subject.walkthrough.as_ref().filter(|walkthrough| !walkthrough.occasion.is_repair)
+        {
+            let blame = self.blames().remove(&walkthrough.occasion.fault.id);
             subject.is_cleared = run.failure().is_some()
                 && matches!(blame, Some(Blame::NotACause | Blame::NotNeeded));
         }

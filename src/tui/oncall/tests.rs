@@ -76,12 +76,12 @@ fn faults_that_cannot_be_told_apart_give_identical_frames() {
         (System::Store, Kind::ZonePowerLoss, Kind::ZoneUplink),
     ] {
         let case = case_of(system, kind);
-        let row = case.story.faults[0].nodes[0].0;
+        let row = case.situation.faults[0].nodes[0].0;
         let with = |twin: Kind| {
             let mut case = case.clone();
             let now = case.arrival.now;
-            case.story = case.story.with_twin(0, twin);
-            case.arrival = case.story.branch(&case.prelude, &case.story.faults);
+            case.situation = case.situation.with_twin(0, twin);
+            case.arrival = case.situation.branch(&case.prelude, &case.situation.faults);
             case.arrival.advance_to(now);
             frames(case, row)
         };
@@ -97,7 +97,7 @@ fn faults_that_cannot_be_told_apart_give_identical_frames() {
 /// Plays a case with every probe and a restart, and checks each screen on the way.
 fn check_screens(number: u32) {
     let case = Dealer::deal(CaseNumber::new(number).expect("in range"));
-    let (system, answers) = (case.story.system, case.answers.clone());
+    let (system, answers) = (case.situation.system, case.answers.clone());
     let mut state = playing(case);
     let check = |state: &mut State, words: &[&str]| {
         for size in [(80, 24), (120, 36), (200, 60)] {
@@ -259,7 +259,8 @@ fn a_link_opens_a_case_and_dealing_shows_progress() {
 /// Compares the error rates of each pair of instances, as a learner would on the first and last dashboard.
 fn has_unexplained_standout(debrief: &Debrief, report: &Report) -> bool {
     let system = debrief.telemetry.system;
-    let faulty: Vec<_> = debrief.case.story.faults.iter().flat_map(|it| it.nodes.clone()).collect();
+    let faulty: Vec<_> =
+        debrief.case.situation.faults.iter().flat_map(|it| it.nodes.clone()).collect();
     let stands_out = |node: &Node| {
         [&debrief.case.arrival.telemetry(), &debrief.telemetry].iter().any(|seen| {
             let calls = [*node, system.peers(*node)[0]].map(|it| seen.node(it).calls);
@@ -314,7 +315,12 @@ fn contradictions(debrief: &Debrief) -> Vec<&'static str> {
         (labels.len() < report.actions.len(), "an action is listed twice"),
         (
             errors.contains("redundancy (now over")
-                && debrief.case.story.faults.iter().any(|it| it.disables(debrief.telemetry.system)),
+                && debrief
+                    .case
+                    .situation
+                    .faults
+                    .iter()
+                    .any(|it| it.disables(debrief.telemetry.system)),
             "an error is over while its fault goes on",
         ),
         (

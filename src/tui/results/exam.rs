@@ -277,7 +277,7 @@ impl Screen for ExamResult {
 
 impl Commands for ExamResult {
     fn scope(&self) -> Scope {
-        Scope::Story
+        Scope::Course
     }
 
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {

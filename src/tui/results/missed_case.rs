@@ -61,7 +61,7 @@ impl MissedCase {
         } else {
             format!("You said {said}.")
         };
-        let truth = text::finding(case.story.system, &case.story.faults[0], answer);
+        let truth = text::finding(case.situation.system, &case.situation.faults[0], answer);
         MissedCase::Ready {
             dashboard: Box::new(Investigation::new(case).dashboard),
             mistake,

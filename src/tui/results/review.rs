@@ -99,7 +99,7 @@ impl Screen for ReviewResult {
 
 impl Commands for ReviewResult {
     fn scope(&self) -> Scope {
-        Scope::Story
+        Scope::Course
     }
 
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {

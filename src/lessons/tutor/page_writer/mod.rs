@@ -256,12 +256,12 @@ impl PageWriter<'_> {
             let text = if is_skipped { SKIPPED } else { RECORDED };
             return self.blocks.push(Block::Text(text.to_owned()));
         } else if is_answered {
-            if self.tutor.current_step().has_open_experiments() {
-                self.write_experiments();
+            if self.tutor.current_step().has_open_probes() {
+                self.write_probes();
             }
             return self.marked_choices(question, response);
         }
-        self.write_experiments();
+        self.write_probes();
         let chosen = match self.tutor.step_state {
             StepState::AwaitingConfidence(choice) => Some(choice),
             StepState::Open => None,

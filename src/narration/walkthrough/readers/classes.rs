@@ -1,7 +1,7 @@
-//! The story of each failure class, in any protocol.
+//! The walkthrough of each failure class, in any protocol.
 //!
 //! Most classes make a node fall silent, and a cluster reacts to that in the same few ways. So each
-//! story keeps of that reaction only what it has room for, beside the events that set its class apart.
+//! walkthrough keeps of that reaction only what it has room for, beside the events that set its class apart.
 
 use super::failover::{self, Failover};
 use super::{
@@ -20,19 +20,19 @@ use crate::sim::{
     DecisionKind as D, EventKind, Op, Outcome, ProcessState, ProtocolEvent as P, Record,
 };
 
-/// Reads the story of the fault's class. If there is a `violation`, the story leads to that.
+/// Reads the walkthrough of the fault's class. If there is a `violation`, the walkthrough leads to that.
 pub(in crate::narration::walkthrough) fn of_class(
     trace: &Trace<'_>,
     violation: Option<&Finding>,
 ) -> Events {
     let events = match violation {
-        Some(violation) => unsafe_story(trace, violation),
-        None => story(trace),
+        Some(violation) => unsafe_steps(trace, violation),
+        None => steps(trace),
     };
     events.filter(|events| events.len() > 1)
 }
 
-fn story(trace: &Trace<'_>) -> Events {
+fn steps(trace: &Trace<'_>) -> Events {
     use FaultEffect as E;
     let spec = trace.fault.fault.spec.inner();
     match trace.fault.effect {
@@ -55,7 +55,7 @@ fn story(trace: &Trace<'_>) -> Events {
     }
 }
 
-fn unsafe_story(trace: &Trace<'_>, violation: &Finding) -> Events {
+fn unsafe_steps(trace: &Trace<'_>, violation: &Finding) -> Events {
     // An earlier fault that falsifies state is the likelier cause, and only a rerun could tell.
     let faults = trace.session.faults();
     let mut acted =
@@ -65,13 +65,13 @@ fn unsafe_story(trace: &Trace<'_>, violation: &Finding) -> Events {
     {
         return None;
     }
-    if let Some(events) = lost_data::story(trace, violation).or_else(|| gossip::corruption(trace)) {
+    if let Some(events) = lost_data::steps(trace, violation).or_else(|| gossip::corruption(trace)) {
         return Some(events);
     }
     let end = trace.session.record(violation.event)?;
     let mut events = hits::towards(trace, violation).or_else(|| {
         // The fate of some other message would read as the cause.
-        story(trace).filter(|events| !matches!(events[0].fact, Fact::Hit { .. }))
+        steps(trace).filter(|events| !matches!(events[0].fact, Fact::Hit { .. }))
     })?;
     events.retain(|event| event.record() < end.id);
     events.truncate(EVENTS_MAX - 1);

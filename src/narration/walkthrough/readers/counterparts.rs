@@ -1,6 +1,6 @@
-//! What a run does instead of the event that has decided another run's story.
+//! What a run does instead of the event that has decided another run's walkthrough.
 //!
-//! A defence that works leaves little to tell, so its run's own story would be about something else.
+//! A defence that works leaves little to tell, so its run's own walkthrough would be about something else.
 
 use super::{byzantine, clients, gossip, registers, transactions};
 use crate::narration::shots::Topic;
@@ -9,7 +9,7 @@ use crate::narration::walkthrough::trace::{Trace, distinct};
 use crate::narration::walkthrough::{Fact, KeyEvent};
 use crate::sim::{DecisionKind as D, ProtocolEvent as P, Record};
 
-/// Returns `None` if the run fares like the other, or its own story says what it does instead.
+/// Returns `None` if the run fares like the other, or its own walkthrough says what it does instead.
 pub(in crate::narration::walkthrough) fn instead_of(
     trace: &Trace<'_>,
     other: &KeyEvent,

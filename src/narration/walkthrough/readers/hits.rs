@@ -1,4 +1,4 @@
-//! The messages that a fault loses, delays or alters. One of them opens most stories.
+//! The messages that a fault loses, delays or alters. One of them opens most walkthroughs.
 
 use std::collections::BTreeMap;
 

@@ -17,8 +17,8 @@ use crate::sim::{
     ProtocolEvent as P, Record,
 };
 
-/// Reads the whole story, if the first `violation` is part of one of these.
-pub(super) fn story(trace: &Trace<'_>, violation: &Finding) -> Events {
+/// Reads the whole walkthrough, if the first `violation` is part of one of these.
+pub(super) fn steps(trace: &Trace<'_>, violation: &Finding) -> Events {
     if !properties::is_bad_read(violation) {
         return amnesia(trace);
     }

@@ -1,6 +1,6 @@
 //! The patterns of events that can be told. Each is described at the function that finds it.
 //!
-//! A `Pattern` belongs to a protocol's experiment. `classes` puts the story of any other fault
+//! A `Pattern` belongs to a protocol's experiment. `classes` puts the walkthrough of any other fault
 //! together from the readers that know no protocol.
 
 mod byzantine;
@@ -31,7 +31,7 @@ use crate::lab::assessment::FaultEffect;
 
 /// The most candidates that a reader examines, if each costs it a pass over the trace.
 const CANDIDATES_MAX: usize = 12;
-/// The most events of one story.
+/// The most events of one walkthrough.
 const EVENTS_MAX: usize = 4;
 
 type Events = Option<Vec<KeyEvent>>;

@@ -18,9 +18,9 @@ pub(crate) fn remark(
     let fault = run.fault()?;
     let id = fault.fault.id;
     let is_repair = walkthrough.occasion.is_repair;
-    let is_limit = walkthrough.experiment == Some(&tour.beyond);
+    let is_limit = walkthrough.lab_experiment == Some(&tour.beyond);
     let is_harmed = !verdict.outcome.is_calm() || run.failure().is_some();
-    let is_explained = walkthrough.is_unsafe || walkthrough.experiment.is_some();
+    let is_explained = walkthrough.is_unsafe || walkthrough.lab_experiment.is_some();
     let line = match (verdict.outcome, verdict.caveat, run.other_fault()) {
         (Outcome::Latent(_), ..) if fault.healed.is_none() => return awaited(run, fault),
         (Outcome::Latent(_), ..) => return Some(format!("{id} ended before it had any effect")),
@@ -52,18 +52,18 @@ pub(crate) fn cleared(fault: FaultId) -> String {
 }
 
 /// Says what a fault has shown.
-fn lesson(run: &Assessment<'_>, story: &Walkthrough, verdict: Verdict<'_>) -> Option<String> {
+fn lesson(run: &Assessment<'_>, walkthrough: &Walkthrough, verdict: Verdict<'_>) -> Option<String> {
     let fault = run.fault()?;
     if let Some(crashes) = crash_loop(run, fault) {
         return Some(crashes);
     }
-    if let Some(experiment) = story.experiment
+    if let Some(experiment) = walkthrough.lab_experiment
         && Tour::offered(run.session).is_some_and(|tour| tour.has_default_settings(run.session))
     {
         return Some(experiment.principle.clone());
     }
     if let Some(own) = Maxim::of(faults::class(&fault.fault.spec))
-        && own.is_shown_by(&story.events)
+        && own.is_shown_by(&walkthrough.events)
     {
         return Some(maxim(own).to_owned());
     }
@@ -91,7 +91,7 @@ pub(crate) const fn maxim(maxim: Maxim) -> &'static str {
         Maxim::Silence => "if messages get lost, silence does not say what work was done",
         Maxim::SlowOrCrashed => "a timeout cannot tell a slow node from a crashed one",
         Maxim::LooksHealthy => "a gray node serves clients badly, yet looks healthy to a ping",
-        Maxim::TwoStories => "a Byzantine node can tell its peers different things",
+        Maxim::Equivocation => "a Byzantine node can tell its peers different things",
         Maxim::LooksValid => "corrupt data looks valid until something checks it",
         Maxim::CommonCause => "one cause hits all the nodes that share it, at the same time",
         Maxim::QuorumSide => "no node is broken, but only a side with a quorum may decide",

@@ -19,7 +19,7 @@ use crate::tui::input::action::Group::{Faults, Looking, Time};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::command::Command::Action as Of;
 use crate::tui::input::command::Scope::{
-    Debrief, Design, Lab, Manual, OnCall, Story, Table, Taxonomy,
+    Course, Debrief, Design, Lab, Manual, OnCall, Table, Taxonomy,
 };
 use crate::tui::input::command::{Command, EVERY_SCREEN, Scope};
 use crate::tui::lab::playback_speed::PlaybackSpeed;
@@ -44,7 +44,7 @@ pub(super) const HEADINGS: [Text; 4] = [FAULTS, TIME, VIEWS, RUN];
 const fn class(digit: char, id: Text, name: Text, keys: Keys, says: Text) -> Definition {
     define(Of(Action::Class(digit)), id, name, keys, says)
         .group(Faults)
-        .on(&[Lab, Manual, Story, Taxonomy, OnCall, Design])
+        .on(&[Lab, Manual, Course, Taxonomy, OnCall, Design])
         .help(FAULTS, "inject a fault")
         .when(&[unlocked, has_target])
         .takes(effects::inject)
@@ -66,11 +66,11 @@ pub(crate) static LAB: &[Definition] = &[
     class('8', "partition", "partition", &["8"], "Partitions the node from the others."),
     class('9', "overload", "overload and configuration", &["9"],
         "Overloads the cluster, or applies a bad configuration change."),
-    define(Command::Experiment, "experiment", "next experiment", &["n"],
+    define(Command::LabExperiment, "experiment", "next experiment", &["n"],
         "Injects the fault that this protocol is built for, and next time one that defeats it.")
         .help(FAULTS, "next experiment")
         .only(&[outside_lessons, |it| run(it)?.tour().map(drop).ok_or(NO_TOUR)])
-        .when(&[|it| run(it)?.next_experiment().map(drop)]).tries(lab::Lab::begin_experiment),
+        .when(&[|it| run(it)?.next_lab_experiment().map(drop)]).tries(lab::Lab::begin_lab_experiment),
     define(Of(Action::Heal), "heal", "heal", &["0"],
         "Removes the selected node's faults, or all if pressed twice. It also repairs an outage.")
         .group(Faults).on(LAB_AND_MANUAL).help(FAULTS, "heal").when(&[unlocked, has_fault])
@@ -79,7 +79,7 @@ pub(crate) static LAB: &[Definition] = &[
         .group(Faults).when(&[unlocked, has_fault]).takes(effects::heal),
     define(Of(Action::Run), "run", "run or pause", &["space", "p"],
         "Runs or pauses the simulation.")
-        .group(Time).on(&[Lab, Manual, Story, Taxonomy, Table]).help(TIME, "run or pause")
+        .group(Time).on(&[Lab, Manual, Course, Taxonomy, Table]).help(TIME, "run or pause")
         .when(&[may_run])
         .changes(lab::Lab::toggle_running),
     define(Of(Action::Why), "why", "why", &["w"],
@@ -239,7 +239,7 @@ pub(crate) static LAB: &[Definition] = &[
         .does(effects::share_run),
     define(Of(Action::Taxonomy), "taxonomy", "failure classes", &["T"],
         "Shows the nine failure classes, how they relate, and which protocols tolerate them.")
-        .group(Looking).on(&[Lab, Manual, Story, Taxonomy, Table, OnCall, Debrief, Design]).global()
+        .group(Looking).on(&[Lab, Manual, Course, Taxonomy, Table, OnCall, Debrief, Design]).global()
         .help(VIEWS, "failure classes").does(|state| boards::show(state, Action::Taxonomy)),
     define(Of(Action::Table), "table", "tolerance", &["t"],
         "Shows which protocols tolerate which failure classes, as measured.")

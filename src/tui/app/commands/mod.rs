@@ -222,9 +222,9 @@ impl Context<'_> {
         lab::HEADINGS.map(|heading| {
             let offers = all.chunk_by(|a, b| a.help == b.help).filter_map(|related| {
                 let (_, label) = related[0].help.filter(|it| it.0 == heading)?;
-                let ends_experiment =
+                let returns_to_talk =
                     self.presenter.is_some() && related[0].command == Action::Again.into();
-                let label = if ends_experiment { "back to the talk" } else { label };
+                let label = if returns_to_talk { "back to the talk" } else { label };
                 let commands = related.iter().map(|it| it.command).collect();
                 Some(Offer { commands, label, says: related[0].says })
             });

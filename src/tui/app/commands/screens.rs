@@ -8,7 +8,7 @@ use super::{Definition, Keys, Text, define, effects};
 use crate::tui::app::controllers::manual;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::Scope::{
-    Debrief, Design, Lesson, Manual, OnCall, Story, Table, Talk, Taxonomy,
+    Course, Debrief, Design, Exercise, Manual, OnCall, Table, Talk, Taxonomy,
 };
 use crate::tui::input::command::{Command, Former};
 use crate::tui::talk::presenter::Presenter;
@@ -44,32 +44,32 @@ pub(crate) static TALK: &[Definition] = &[
 pub(super) static SCREENS: &[Definition] = &[
     define(Command::Former(Former::Glossary), "glossary", "glossary", &["g"],
         "The same as `terms`, in lessons and practice.")
-        .on(&[Lesson, Story, OnCall, Debrief, Design]),
+        .on(&[Exercise, Course, OnCall, Debrief, Design]),
     define(Command::Former(Former::Undo), "undo", "undo", &["backspace"],
         "The same as `step-back`, in lessons and on call.")
-        .on(&[Lesson, Story, OnCall]),
+        .on(&[Exercise, Course, OnCall]),
     define(Command::Former(Former::FreePlay), "free-play", "full lab", &["F"],
         "The same as `lab`, in lessons.")
-        .on(&[Lesson, Story]),
+        .on(&[Exercise, Course]),
     define(Command::Former(Former::OpenInLab), "open-in-lab", "open in the lab", &["l"],
         "The same as `lab`, in a debrief or a design.")
         .on(&[Debrief, Design]),
     define(Command::Hint, "hint", "hint", &["i"], "Shows the next hint.")
-        .on(&[Lesson, OnCall, Design]),
+        .on(&[Exercise, OnCall, Design]),
     define(Command::Skip, "skip", "show me", &["x"], "Skips ahead, or gives up on a question, which then counts as wrong.")
-        .on(&[Lesson, Story]),
+        .on(&[Exercise, Course]),
     define(Command::SkipTask, "skip-task", "skip the task", &["n"],
         "Goes on with the course, without this task.")
-        .on(&[Lesson]),
+        .on(&[Exercise]),
     define(Command::RestartStep, "restart-step", "restart the step", &["r"],
         "Restarts the step, or a lesson that was not passed.")
-        .on(&[Lesson, Story]),
+        .on(&[Exercise, Course]),
     define(Command::Practise, "practise", "practise", &["p"],
         "Opens the case or the brief that goes with the lesson.")
-        .on(&[Lesson, Story]),
+        .on(&[Exercise, Course]),
     define(Command::OpenIncident, "open-incident", "open the incident", &["i"],
         "Replays a real outage that shows this subject.")
-        .on(&[Lesson, Story, Taxonomy]),
+        .on(&[Exercise, Course, Taxonomy]),
     define(Command::ClassLesson, "class-lesson", "lesson on this class", &["l"],
         "Opens the lesson on the selected class.")
         .on(&[Taxonomy]),

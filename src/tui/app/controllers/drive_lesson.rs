@@ -49,8 +49,8 @@ pub(super) fn resume(state: &mut State, name: &str) {
         }
     };
     let mut kept = state.progress(name);
-    if let Some(story) = lesson.story() {
-        let player = Player::resume_with(story, kept, state.app().meter());
+    if let Some(course_lesson) = lesson.course_lesson() {
+        let player = Player::resume_with(course_lesson, kept, state.app().meter());
         if player.meter.has_stopped() {
             return state.say(STOPPED);
         }
@@ -115,7 +115,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     // Letters such as `j` always select a node, because the arrows may be needed to scroll.
     let selects = |it: &Command| UP_DOWN.contains(it) && matches!(key.code, Code::Char(_));
     let shared = state.keymap.dialog_command(Scope::Lab, key).filter(|it| !selects(it));
-    let own = state.keymap.commands(Scope::Lesson, key).map(Command::current);
+    let own = state.keymap.commands(Scope::Exercise, key).map(Command::current);
     let commands: Vec<Command> = own.chain(shared).collect();
     commands.into_iter().any(|command| perform(state, command))
 }
@@ -281,11 +281,13 @@ pub(crate) fn reload(state: &mut State) {
         .app()
         .top_as::<LessonScreen>()
         .and_then(|it| controllers::load_user_lessons::find(state, &it.name));
-    let edited = open.map(|own| (own.lesson.as_ref().and_then(Lesson::story), own.wrong.clone()));
-    if let Some(((story, wrong), screen)) = edited.zip(state.app_mut().top_as_mut::<LessonScreen>())
+    let edited =
+        open.map(|own| (own.lesson.as_ref().and_then(Lesson::course_lesson), own.wrong.clone()));
+    if let Some(((course_lesson, wrong), screen)) =
+        edited.zip(state.app_mut().top_as_mut::<LessonScreen>())
     {
         screen.file_error = wrong;
-        story.into_iter().for_each(|story| screen.revise(story));
+        course_lesson.into_iter().for_each(|course_lesson| screen.revise(course_lesson));
     }
     let Some(lab) = &mut state.lab else { return };
     let Some(controller) = &mut lab.guide else { return };

@@ -119,7 +119,7 @@ fn name_key_that_runs(state: &mut State) {
 }
 
 /// Leaves a slide for its run if the speaker uses a command of the lab.
-pub(crate) fn experiment_with(state: &mut State, command: Command) {
+pub(crate) fn take_over_run(state: &mut State, command: Command) {
     let is_for_slide = command.is_global()
         || matches!(
             command,

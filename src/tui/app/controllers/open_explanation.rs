@@ -40,7 +40,7 @@ pub(crate) fn open(state: &mut State) {
         lab.forget_outdated_explanations();
         let run = Assessment::with_scene(lab.session(), &lab.scene);
         // Beside another fault, a request may be waiting because of that.
-        let may_stray = subject.story.is_some() && run.other_fault().is_some();
+        let may_stray = subject.walkthrough.is_some() && run.other_fault().is_some();
         lab.why.questions = Questions::about(&run, &subject, lab.selected_finding());
         let may_be_pending = subject.finding.is_none() && subject.steps().is_empty() && !may_stray;
         if !(may_be_pending && open_pending_request(lab)) {

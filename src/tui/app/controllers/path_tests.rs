@@ -107,7 +107,7 @@ fn enter_and_the_right_faults_lead_through_every_task_to_the_exam() {
 fn a_retry_asks_other_questions_also_after_quitting() {
     let (name, mut state) = ("no-answer", reopen("no-answer"));
     finish(&mut state, false);
-    let mut seen: BTreeSet<String> = player(&state).story.beats().map(|it| it.1.text()).collect();
+    let mut seen: BTreeSet<String> = player(&state).lesson.beats().map(|it| it.1.text()).collect();
     // Reading it again, with the answers in mind, earns nothing.
     press(&mut state, "r");
     finish(&mut state, true);

@@ -127,7 +127,7 @@ pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
         open_explanation::close(state);
     }
     state.over = None;
-    navigate_talk::experiment_with(state, Action::Compare.into());
+    navigate_talk::take_over_run(state, Action::Compare.into());
     let Some(lab) = &mut state.lab else { return };
     if let Some(changed) = lab.changed_incident(&form.settings, entry.all) {
         return open_changed_run(state, changed, "This run has your settings.");
@@ -157,7 +157,7 @@ pub(crate) fn repair(state: &mut State) {
             let is_parked = lab.incident.is_parked();
             let Some(repaired) = lab.repaired(offer) else { return };
             replace_run(state, repaired);
-            // The story says so itself.
+            // The walkthrough says so itself.
             if is_parked {
                 state.say(message);
             }

@@ -1,4 +1,4 @@
-//! Checks that every protocol's diagram is on the screen, and that stepping tells its story.
+//! Checks that every protocol's diagram is on the screen, and that stepping explains it.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

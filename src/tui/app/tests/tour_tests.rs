@@ -166,7 +166,7 @@ impl<'a> Run<'a> {
         panic!("{}: no verdict within 15 s after {told:?}", self.name);
     }
 
-    fn watch_experiment(&mut self, (proof, words, verdict): Expected) {
+    fn watch_lab_experiment(&mut self, (proof, words, verdict): Expected) {
         let (first, name) = (
             self.summary(|it| it.assessment.faults.last().expect("a fault").injected),
             self.name.clone(),
@@ -187,7 +187,7 @@ impl<'a> Run<'a> {
             it.narration
                 .expect("it is told")
                 .walkthrough
-                .experiment
+                .lab_experiment
                 .expect("its own")
                 .principle
                 .clone()
@@ -210,12 +210,12 @@ fn follow(name: &str, seed: u64, (hesitation, is_real_time): (usize, bool)) {
         }
     }
     run.obey(hesitation);
-    run.watch_experiment(within);
+    run.watch_lab_experiment(within);
     if run.lab().has_fault() {
         assert!(run.obey(hesitation).starts_with("Heal") && !run.lab().has_fault(), "{}", run.name);
     }
     run.obey(hesitation);
-    run.watch_experiment(beyond);
+    run.watch_lab_experiment(beyond);
     if !compared.is_empty() {
         assert!(run.obey(hesitation).starts_with("Compare"), "{}", run.name);
         input(&mut run.state, Code::Enter);
@@ -254,7 +254,7 @@ fn every_protocol_has_experiments_that_its_cluster_accepts() {
         );
         let tour = Tour::offered(&session).expect(entry.name);
         assert!(entry.judged.contains(&&*tour.guarantee), "{name}");
-        for it in tour.experiments() {
+        for it in tour.lab_experiments() {
             assert!(
                 it.pattern.follows(&it.fault) && session.refusal(&it.fault).is_none(),
                 "{name}"
@@ -292,7 +292,7 @@ fn a_fault_by_hand_is_told_like_the_experiment() {
             run.press(keys);
         }
         run.press(" ");
-        run.watch_experiment(if is_beyond { expected(name).1 } else { expected(name).0 });
+        run.watch_lab_experiment(if is_beyond { expected(name).1 } else { expected(name).0 });
         assert!(
             run.read()[2].starts_with(if is_beyond { "Compare" } else { "Heal" })
                 || name == "paxos-steady",
@@ -321,7 +321,7 @@ fn what_a_setting_prevents_is_not_told() {
         run.press(" ");
         run.wait(1);
         let told =
-            run.summary(|summary| summary.narration.expect("a verdict").walkthrough.experiment);
+            run.summary(|summary| summary.narration.expect("a verdict").walkthrough.lab_experiment);
         assert_eq!(told, None, "{name}");
     }
 }
@@ -404,7 +404,7 @@ fn the_menu_of_protocols_has_both_faults_of_each_in_its_row() {
     run.press("P");
     let text = Screen::of(&run, SMALL).text().to_lowercase();
     for entry in builtin::clusters() {
-        let [within, beyond] = Tour::find(entry.name).expect("a tour").experiments();
+        let [within, beyond] = Tour::find(entry.name).expect("a tour").lab_experiments();
         let cells = [
             format!("│{}  ", entry.display_name()),
             format!(" {}  ", within.summary),

@@ -342,7 +342,7 @@ fn gives_way(own: Binding, default: Binding) -> bool {
     let has_priority = match default.scope {
         Scope::Lab | Scope::Manual | Scope::Talk => false,
         // A lesson of any format sees a key first.
-        Scope::Lesson | Scope::Story => true,
+        Scope::Exercise | Scope::Course => true,
         _ => !own.command.applies_everywhere(),
     };
     has_priority
@@ -402,7 +402,7 @@ mod tests {
         assert_eq!(on_call('d'), Some(Action::Details.into()));
         assert_eq!(keymap.command(Scope::Design, Code::Char('i').into()), Some(Command::Hint));
         let hint = |scope| keymap.hints(scope).name(Command::Hint);
-        assert_eq!([Scope::OnCall, Scope::Design, Scope::Lesson].map(hint), ["i", "i", "i"]);
+        assert_eq!([Scope::OnCall, Scope::Design, Scope::Exercise].map(hint), ["i", "i", "i"]);
         let error = Keymap::default().change("my.ron", r#"{ "ping": ["q"] }"#).expect_err("taken");
         assert!(error.message.contains("`quit`"), "{error}");
     }
@@ -411,7 +411,7 @@ mod tests {
     #[ignore = "slow"]
     fn no_key_for_a_lab_action_hides_a_key_of_a_lesson() {
         let of_lessons =
-            DEFAULTS.iter().filter(|it| matches!(it.scope, Scope::Lesson | Scope::Story));
+            DEFAULTS.iter().filter(|it| matches!(it.scope, Scope::Exercise | Scope::Course));
         // This key is newer than users' keymaps, so there it is the one that gives way.
         let of_lessons = of_lessons.filter(|it| it.command != Command::SkipTask);
         for default in of_lessons.filter(|it| {
@@ -435,16 +435,16 @@ mod tests {
             .expect("sound");
         let command = |scope, c| keymap.command(scope, Code::Char(c).into());
         assert_eq!(command(Scope::Lab, 'g'), Some(Action::Run.into()));
-        assert_eq!(command(Scope::Story, 'g'), Some(Command::Glossary));
-        assert_eq!(command(Scope::Story, 'x'), Some(Command::Skip));
-        assert_eq!(command(Scope::Story, 'q'), Some(Command::QUIT));
+        assert_eq!(command(Scope::Course, 'g'), Some(Command::Glossary));
+        assert_eq!(command(Scope::Course, 'x'), Some(Command::Skip));
+        assert_eq!(command(Scope::Course, 'q'), Some(Command::QUIT));
         assert_eq!(command(Scope::Lab, 'q'), None);
 
         keymap = Keymap::default();
         keymap
             .change("my.ron", r#"{ "run": ["g"], "go-to": [], "glossary": ["G"] }"#)
             .expect("sound");
-        assert_eq!(keymap.command(Scope::Story, Code::Char('g').into()), Some(Action::Run.into()));
+        assert_eq!(keymap.command(Scope::Course, Code::Char('g').into()), Some(Action::Run.into()));
     }
 
     #[test]
@@ -453,14 +453,14 @@ mod tests {
         let text = r#"{ "run": ["G"], "why": ["F"], "back": ["backspace"], "glossary": ["w"] }"#;
         assert_eq!(keymap.take("my.ron", text), []);
         let command = |scope, key| keymap.command(scope, parse(key).expect("a key"));
-        for scope in [Scope::Lab, Scope::Story, Scope::Taxonomy] {
+        for scope in [Scope::Lab, Scope::Course, Scope::Taxonomy] {
             assert_eq!(command(scope, "G"), Some(Action::Run.into()));
         }
         assert_eq!(command(Scope::Lab, "F"), Some(Action::Why.into()));
         assert_eq!(command(Scope::Lab, "backspace"), Some(Command::BACK));
-        assert_eq!(command(Scope::Story, "backspace"), Some(Command::StepBack));
-        assert_eq!(command(Scope::Story, "w"), Some(Command::Glossary));
-        assert_eq!(keymap.hints(Scope::Story).name(Command::Glossary), "w");
+        assert_eq!(command(Scope::Course, "backspace"), Some(Command::StepBack));
+        assert_eq!(command(Scope::Course, "w"), Some(Command::Glossary));
+        assert_eq!(keymap.hints(Scope::Course).name(Command::Glossary), "w");
     }
 
     #[test]

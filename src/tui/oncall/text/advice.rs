@@ -2,7 +2,7 @@
 
 use super::{action, names, truth};
 use crate::oncall::case::fault::{Fault, Home, Kind};
-use crate::oncall::case::situation::Story;
+use crate::oncall::case::situation::Situation;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::follow_up::FollowUp;
 use crate::oncall::mitigation::{Action, Leftover};
@@ -28,7 +28,7 @@ pub(crate) struct Open {
 }
 
 pub(super) fn recommendation(debrief: &Debrief) -> Vec<Advice> {
-    let (story, steps) = (&debrief.case.story, &debrief.comparison.recommended);
+    let (situation, steps) = (&debrief.case.situation, &debrief.comparison.recommended);
     if steps.is_empty() {
         let (action, reason) = ("wait".to_owned(), "The service needs no repair.".to_owned());
         return vec![Advice { purpose: "Leave it alone", action, reason }];
@@ -41,14 +41,15 @@ pub(super) fn recommendation(debrief: &Debrief) -> Vec<Advice> {
             (Purpose::Rebuild, Action::Return(_)) => "Restore",
             (Purpose::Rebuild, _) => "Rebuild",
         },
-        action: step(story, *it),
-        reason: reason(story, *it),
+        action: step(situation, *it),
+        reason: reason(situation, *it),
     };
     steps.iter().map(advice).collect()
 }
 
-fn step(story: &Story, step: Step) -> String {
-    let (system, is_release) = (story.system, story.faults[step.fault].home == Home::Release);
+fn step(situation: &Situation, step: Step) -> String {
+    let (system, is_release) =
+        (situation.system, situation.faults[step.fault].home == Home::Release);
     let awaited = match (step.action, system) {
         (Action::Replace(_), System::Store) if step.awaits_peers => {
             " once the quorum is back".to_owned()
@@ -70,8 +71,8 @@ fn step(story: &Story, step: Step) -> String {
     format!("{}{awaited}{fallback}", action(system, step.action))
 }
 
-fn reason(story: &Story, step: Step) -> String {
-    let fault = &story.faults[step.fault];
+fn reason(situation: &Situation, step: Step) -> String {
+    let fault = &situation.faults[step.fault];
     let text = match step.action {
         Action::Escalate => return capitalised(truth::reason_to_escalate(fault)) + ".",
         Action::Shed => "It works at once, while the surge goes on.",
@@ -95,8 +96,9 @@ fn reason(story: &Story, step: Step) -> String {
 }
 
 pub(super) fn open(debrief: &Debrief) -> Open {
-    let (story, all, mut open) = (&debrief.case.story, debrief.follow_ups(), Open::default());
-    let system = story.system;
+    let (situation, all, mut open) =
+        (&debrief.case.situation, debrief.follow_ups(), Open::default());
+    let system = situation.system;
     let is_out = |node: &Node| all.contains(&FollowUp::Broken(Leftover::OutOfService(*node)));
     let out: Vec<Node> = system.nodes().filter(is_out).collect();
     let mut clauses = Vec::new();
@@ -111,12 +113,14 @@ pub(super) fn open(debrief: &Debrief) -> Open {
             }
             FollowUp::Broken(Leftover::OutOfService(_)) => {}
             FollowUp::Broken(Leftover::Fault(index)) => {
-                clauses.push(truth::unrepaired(system, &story.faults[index]));
+                clauses.push(truth::unrepaired(system, &situation.faults[index]));
             }
             FollowUp::Broken(Leftover::Corrupt(node)) => {
                 clauses.push(format!("the data of {} still differs", system.name(node)));
             }
-            FollowUp::BlindMonitor(index) => clauses.push(blindness(system, &story.faults[index])),
+            FollowUp::BlindMonitor(index) => {
+                clauses.push(blindness(system, &situation.faults[index]))
+            }
             FollowUp::WrongReads(reads) => open.broken.push(format!(
                 "Clients have read {}, and may have acted on {}.",
                 count(reads as usize, "wrong value"),
@@ -126,7 +130,7 @@ pub(super) fn open(debrief: &Debrief) -> Open {
                 "The replicas' logs still hold values that {} forged.",
                 system.name(node)
             )),
-            FollowUp::Cause(index) => open.unknown.push(cause(system, &story.faults[index])),
+            FollowUp::Cause(index) => open.unknown.push(cause(system, &situation.faults[index])),
             FollowUp::InnocentDeploy => open
                 .unknown
                 .push(format!("Version {} was innocent, and must be deployed again.", VERSIONS[1])),

@@ -85,7 +85,7 @@ pub(super) fn of_diagnosis(debrief: &Debrief) -> Option<Verdict> {
     let mut reasons = Vec::new();
     for (marked, answer) in debrief.marks.iter().zip(&debrief.case.answers) {
         has_other_class |= marked.given.class != answer.class;
-        let reason = reason(debrief.case.story.system, marked, answer);
+        let reason = reason(debrief.case.situation.system, marked, answer);
         reasons.push(match alternatives(marked) {
             Some(alternatives) => format!("{reason} {alternatives}"),
             None => reason,

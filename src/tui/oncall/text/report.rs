@@ -91,11 +91,15 @@ impl ActionLine {
 
 impl Report {
     pub fn of(debrief: &Debrief) -> Report {
-        let (case, system) = (&debrief.case, debrief.case.story.system);
-        let pairs = || case.story.faults.iter().zip(&case.answers);
+        let (case, system) = (&debrief.case, debrief.case.situation.system);
+        let pairs = || case.situation.faults.iter().zip(&case.answers);
         let missed = debrief.marks.iter().position(|it| it.mark != Mark::Right);
         let fault = |fault: &Fault| {
-            format!("{}: {}.", capitalised(fault.kind.class().title()), truth::story(system, fault))
+            format!(
+                "{}: {}.",
+                capitalised(fault.kind.class().title()),
+                truth::situation(system, fault)
+            )
         };
         let (all, begun) = (&debrief.comparison, since_page(debrief, case.solved_at()));
         let mut order: Vec<usize> = (0..all.outcomes.len()).collect();
@@ -112,14 +116,14 @@ impl Report {
             diagnosis: marks::of_diagnosis(debrief),
             response: response::verdict(debrief),
             names: capitalised(&list(
-                case.story.faults.iter().map(|it| truth::name(system, it)),
+                case.situation.faults.iter().map(|it| truth::name(system, it)),
                 "and",
             )) + ".",
             bystander: bystanders::of_faults(system, &bystanders.of_faults),
             recommendation: advice::recommendation(debrief),
             open: advice::open(debrief),
             findings: pairs().map(|(fault, answer)| finding(system, fault, answer)).collect(),
-            faults: case.story.faults.iter().map(fault).collect(),
+            faults: case.situation.faults.iter().map(fault).collect(),
             errors: errors(debrief),
             failures: vec![failure(debrief)],
             evidence: evidence(debrief),
@@ -199,10 +203,13 @@ fn errors(debrief: &Debrief) -> Vec<String> {
         })
     };
     // A node in a crash loop is up now and then, and each time the lab calls its errors over.
-    let story = &debrief.case.story;
+    let situation = &debrief.case.situation;
     let is_lasting = |error: &Error<'_>| {
-        let mut down =
-            story.faults.iter().filter(|it| it.disables(story.system)).flat_map(|it| &it.nodes);
+        let mut down = situation
+            .faults
+            .iter()
+            .filter(|it| it.disables(situation.system))
+            .flat_map(|it| &it.nodes);
         match error.finding() {
             Some(finding) => down.any(|node| finding.subject == Subject::Node(node.address())),
             None => down.next().is_some(),
@@ -223,7 +230,7 @@ fn errors(debrief: &Debrief) -> Vec<String> {
 
 /// Says what clients saw. It names no class, because the classes describe nodes.
 fn failure(debrief: &Debrief) -> String {
-    let traffic = debrief.telemetry.traffic_since(debrief.case.story.onset);
+    let traffic = debrief.telemetry.traffic_since(debrief.case.situation.onset);
     let all = count(traffic.ended() as usize, "request");
     if traffic.bad() <= BACKGROUND_MAX {
         let none = if traffic.bad() == 0 { "None" } else { "Next to none" };
@@ -236,7 +243,7 @@ fn failure(debrief: &Debrief) -> String {
 }
 
 fn evidence(debrief: &Debrief) -> Vec<Vec<Evidence>> {
-    let system = debrief.case.story.system;
+    let system = debrief.case.situation.system;
     let line = |clue, conclusion, is_decisive| Evidence {
         observation: clues::clue(system, clue),
         conclusion,
@@ -256,17 +263,17 @@ fn evidence(debrief: &Debrief) -> Vec<Vec<Evidence>> {
 }
 
 fn decoys(debrief: &Debrief) -> Option<String> {
-    let story = &debrief.case.story;
-    let is_innocent = story.faults.iter().all(|fault| fault.home != Home::Release);
+    let situation = &debrief.case.situation;
+    let is_innocent = situation.faults.iter().all(|fault| fault.home != Home::Release);
     let decoys = [
-        story.deploy.as_ref().filter(|_| is_innocent).map(|_| "the deploy".to_owned()),
-        story
+        situation.deploy.as_ref().filter(|_| is_innocent).map(|_| "the deploy".to_owned()),
+        situation
             .restart
-            .map(|(_, node)| format!("the earlier restart of {}", story.system.name(node))),
-        story.spike.map(|_| "the earlier traffic spike".to_owned()),
+            .map(|(_, node)| format!("the earlier restart of {}", situation.system.name(node))),
+        situation.spike.map(|_| "the earlier traffic spike".to_owned()),
     ];
     let decoys = list(decoys.into_iter().flatten(), "and");
-    let faults = if story.faults.len() == 1 { "fault" } else { "faults" };
+    let faults = if situation.faults.len() == 1 { "fault" } else { "faults" };
     (!decoys.is_empty())
         .then(|| format!("Unrelated: {decoys}. A rerun without the {faults} raises no alert."))
 }
@@ -300,7 +307,7 @@ fn action_line(debrief: &Debrief, index: usize) -> ActionLine {
 }
 
 fn label(debrief: &Debrief, index: usize) -> String {
-    let (system, all) = (debrief.case.story.system, &debrief.comparison);
+    let (system, all) = (debrief.case.situation.system, &debrief.comparison);
     let actions: Vec<String> =
         all.outcomes[index].actions().into_iter().map(|it| action(system, it)).collect();
     match actions.join(", ") {
@@ -312,7 +319,7 @@ fn label(debrief: &Debrief, index: usize) -> String {
 /// Says what is wrong after a plan, if anything is.
 fn shortfall(debrief: &Debrief, index: usize) -> Option<String> {
     let (outcome, flaws) = (&debrief.comparison.outcomes[index], &debrief.comparison.flaws[index]);
-    let (faults, restores) = (&debrief.case.story.faults, outcome.restores());
+    let (faults, restores) = (&debrief.case.situation.faults, outcome.restores());
     let text = match outcome.damage.first() {
         Some(Damage::LostWrites(_) | Damage::ErasedDatabase) => "data lost",
         Some(Damage::LostQuorum(..)) => "quorum lost",
@@ -334,13 +341,14 @@ fn shortfall(debrief: &Debrief, index: usize) -> Option<String> {
 }
 
 fn notes(debrief: &Debrief) -> Vec<String> {
-    let story = &debrief.case.story;
-    let cures: Vec<String> = story.faults.iter().map(|fault| truth::cure(story, fault)).collect();
-    let tests = match story.system {
+    let situation = &debrief.case.situation;
+    let cures: Vec<String> =
+        situation.faults.iter().map(|fault| truth::cure(situation, fault)).collect();
+    let tests = match situation.system {
         System::Store => {
             format!(
                 "{} is made leader if it is running, a node reboots, and a zone loses power",
-                story.system.name(story.leader)
+                situation.system.name(situation.leader)
             )
         }
         System::Services => "a zone loses power".to_owned(),

@@ -36,9 +36,9 @@ fn against(own: &Outcome, other: &Outcome, what: &str) -> String {
 }
 
 fn praise(debrief: &Debrief, index: usize) -> Vec<String> {
-    let (story, all) = (&debrief.case.story, &debrief.comparison);
+    let (situation, all) = (&debrief.case.situation, &debrief.comparison);
     let [own, wait, best] = [index, 0, all.best].map(|it| &all.outcomes[it]);
-    let mut sentences = vec![if story.faults.iter().all(|it| !it.needs_repair()) {
+    let mut sentences = vec![if situation.faults.iter().all(|it| !it.needs_repair()) {
         match (own.plan.is_empty(), best.plan.is_empty()) {
             (true, _) => "The service needed no repair, so it was right to leave it alone.",
             (false, true) => "The service needed no repair, and asking for help did no harm.",
@@ -53,7 +53,7 @@ fn praise(debrief: &Debrief, index: usize) -> Vec<String> {
     }];
     let skipped = all.recommended.iter().filter(|it| it.purpose == Purpose::StopHarm);
     let skipped = skipped.filter(|it| !includes(&own.plan, it.action) && own.harms_more(best));
-    let first = list(skipped.map(|it| action(story.system, it.action)), "and");
+    let first = list(skipped.map(|it| action(situation.system, it.action)), "and");
     sentences.extend(
         (!first.is_empty()).then(|| {
             format!("Next time, {first} first: the recommended steps cost {}.", best.during)
@@ -63,9 +63,9 @@ fn praise(debrief: &Debrief, index: usize) -> Vec<String> {
 }
 
 fn criticism(debrief: &Debrief, index: usize, flaws: &[Flaw]) -> Vec<String> {
-    let (story, all) = (&debrief.case.story, &debrief.comparison);
+    let (situation, all) = (&debrief.case.situation, &debrief.comparison);
     let [own, wait, best] = [index, 0, all.best].map(|it| &all.outcomes[it]);
-    let (system, mut sentences) = (story.system, Vec::new());
+    let (system, mut sentences) = (situation.system, Vec::new());
     // Beside real damage, lesser flaws would only distract.
     if flaws[0] == Flaw::Destructive {
         let erased: Vec<Node> =
@@ -92,7 +92,7 @@ fn criticism(debrief: &Debrief, index: usize, flaws: &[Flaw]) -> Vec<String> {
             ),
             Flaw::Needless(it) if it == needless[0] => overdone(debrief, &needless),
             Flaw::Unreported(fault) if !own.left[0].contains(&Leftover::Fault(fault)) => {
-                format!("You did not escalate, although {}.", truth::reason_to_escalate(&story.faults[fault]))
+                format!("You did not escalate, although {}.", truth::reason_to_escalate(&situation.faults[fault]))
             }
             Flaw::Slow => against(own, best, "with the recommended steps, begun promptly"),
             Flaw::Unlucky => format!(
@@ -133,9 +133,9 @@ Damage::LostService(node) => {
 
 /// Says why the response fell short.
 fn unfinished(debrief: &Debrief, own: &Outcome) -> String {
-    let story = &debrief.case.story;
+    let situation = &debrief.case.situation;
     let faults = own.left[0].iter().filter_map(|it| match it {
-        Leftover::Fault(index) => Some(truth::cure(story, &story.faults[*index])),
+        Leftover::Fault(index) => Some(truth::cure(situation, &situation.faults[*index])),
         Leftover::Corrupt(_) => Some("A rollback repairs no data.".to_owned()),
         Leftover::OutOfService(_) => None,
     });
@@ -150,7 +150,7 @@ fn unfinished(debrief: &Debrief, own: &Outcome) -> String {
 }
 
 fn overdone(debrief: &Debrief, needless: &[Action]) -> String {
-    let (story, system) = (&debrief.case.story, debrief.case.story.system);
+    let (situation, system) = (&debrief.case.situation, debrief.case.situation.system);
     let nodes = |verb: fn(Node) -> Action| -> Vec<Node> {
         system.nodes().filter(|node| needless.contains(&verb(*node))).collect()
     };
@@ -161,7 +161,7 @@ fn overdone(debrief: &Debrief, needless: &[Action]) -> String {
     let aimed = aimed.map(|(verb, nodes)| format!("{verb} {}", names(system, nodes)));
     let others = needless.iter().filter(|it| it.node().is_none()).map(|it| action(system, *it));
     let is_partitioned =
-        |node| story.faults.iter().any(|it| it.kind == Kind::Split && it.nodes.contains(node));
+        |node| situation.faults.iter().any(|it| it.kind == Kind::Split && it.nodes.contains(node));
     let why = match system {
         _ if replaced.iter().any(is_partitioned) => " The fault lay in the network.",
         _ if replaced.is_empty() => "",

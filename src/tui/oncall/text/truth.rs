@@ -3,7 +3,7 @@
 use super::{list, names};
 use crate::oncall::case::Answer;
 use crate::oncall::case::fault::{Fault, Home, Kind, REBOOT_TIME};
-use crate::oncall::case::situation::Story;
+use crate::oncall::case::situation::Situation;
 
 use crate::oncall::system::VERSIONS;
 use crate::oncall::{Class, System};
@@ -26,7 +26,7 @@ pub(super) fn name(system: System, fault: &Fault) -> String {
 }
 
 /// Says what happened, as a clause.
-pub(super) fn story(system: System, fault: &Fault) -> String {
+pub(super) fn situation(system: System, fault: &Fault) -> String {
     let (who, strength) = (names(system, &fault.nodes), fault.strength);
     let zone = fault.nodes.first().map_or("", |node| system.zone(*node));
     let text = match fault.kind {
@@ -67,8 +67,8 @@ pub(super) fn story(system: System, fault: &Fault) -> String {
 }
 
 /// Says where a fault lives, and so what cures it.
-pub(super) fn cure(story: &Story, fault: &Fault) -> String {
-    let (system, is_one_of_two) = (story.system, story.faults.len() > 1);
+pub(super) fn cure(situation: &Situation, fault: &Fault) -> String {
+    let (system, is_one_of_two) = (situation.system, situation.faults.len() > 1);
     let subject = match (is_one_of_two, &fault.nodes[..]) {
         (false, _) => "The fault".to_owned(),
         (true, []) => "The overload".to_owned(),

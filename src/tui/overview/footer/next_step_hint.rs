@@ -4,7 +4,7 @@ use super::activation_hint::{self, Advice};
 use crate::faults;
 use crate::faults::Target;
 use crate::faults::classes::gray;
-use crate::narration::lab_experiments::{Comparison, Experiment};
+use crate::narration::lab_experiments::{Comparison, LabExperiment};
 use crate::tui::input::{command::Command, keymap::Keymap};
 
 use crate::incidents::Repair;
@@ -60,9 +60,9 @@ pub struct Next {
 /// Where the user is in the protocol's experiments.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum TourStep {
-    Begin(&'static Experiment),
+    Begin(&'static LabExperiment),
     /// A walkthrough has not come to its verdict. Its fault need not be an experiment's.
-    Watch(Option<&'static Experiment>),
+    Watch(Option<&'static LabExperiment>),
     /// The same after the repair of a fault of the user's own choice.
     WatchRepair(FaultId),
     Heal,
@@ -86,7 +86,7 @@ pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Ke
     let (key, asks) = match (summary.tour_step, summary.assessment.faults.last()) {
         (Some(TourStep::Begin(it)), _) => {
             let key = digit_keys(summary, it, selected, keymap)
-                .unwrap_or_else(|| keymap.in_lab().hint(&[Command::Experiment]));
+                .unwrap_or_else(|| keymap.in_lab().hint(&[Command::LabExperiment]));
             // An older keymap may use the key for something else.
             if key.is_empty() {
                 return usual();
@@ -159,7 +159,7 @@ fn waiting_for_leader(summary: &RunSummary<'_>) -> Option<String> {
 /// Returns the keys of a failure class that inject an experiment's fault into a fresh cluster.
 fn digit_keys(
     summary: &RunSummary<'_>,
-    experiment: &Experiment,
+    experiment: &LabExperiment,
     selected: &Target,
     keymap: &Keymap,
 ) -> Option<String> {

@@ -1,4 +1,4 @@
-//! The picture for one step of a story: its messages or, if it is about the nodes' state, the stage.
+//! The picture for one step of a walkthrough: its messages or, if it is about the nodes' state, the stage.
 
 mod messages;
 mod still;

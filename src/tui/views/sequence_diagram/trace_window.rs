@@ -51,7 +51,7 @@ pub(super) enum RecordSource<'a> {
     /// The trace of a simulated run.
     Run(&'a Session),
     /// A handwritten list of records indexed by event id, for tests.
-    #[cfg_attr(not(test), expect(dead_code, reason = "tests tell stories by hand"))]
+    #[cfg_attr(not(test), expect(dead_code, reason = "tests build traces by hand"))]
     List(&'a [Record]),
 }
 

@@ -67,12 +67,12 @@ fn each_protocols_comparison_shows_the_difference_in_its_picture() {
     for (seed, (name, own_words, other_words)) in share(cases) {
         let mut run = Run::fresh(name, seed, &mut tally);
         run.press("n");
-        run.see_story();
+        run.see_walkthrough();
         if run.lab().has_fault() {
             run.press("0");
         }
         run.press("n");
-        let seen = run.see_story();
+        let seen = run.see_walkthrough();
         run.compare();
         let served = run.sessions().map(|session| {
             let is_served = |record: &&Record| matches!(record.what, EventKind::Client(ClientReport::Returned { outcome, .. }) if matches!(outcome, crate::sim::Outcome::Read(_) | crate::sim::Outcome::Written));
@@ -148,7 +148,7 @@ fn each_defence_is_judged_by_what_both_runs_have_done() {
             run.lab().mark = None;
         }
         run.press(keys);
-        run.see_story();
+        run.see_walkthrough();
         assert_eq!(run.read()[1], "=", "{} {keys}", run.name);
         run.compare();
         let results = run.results();
@@ -241,7 +241,7 @@ fn both_commit_protocols_are_shown_with_one_transaction() {
     for seed in share(1..=24) {
         let mut run = Run::open("two-phase-commit-steady", seed, &mut tally);
         run.inject_beyond("two-phase-commit");
-        run.see_story();
+        run.see_walkthrough();
         run.compare();
         let [own, other] = run.columns(SMALL).map(|column| instances(&column));
         assert!(own.len() == 1 && own == other, "seed {seed}\n{}", run.text(SMALL));
@@ -255,7 +255,7 @@ fn the_step_and_the_grid_count_the_same_forgeries() {
     for seed in share(1..=8) {
         let mut run = Run::open("gossip-steady", seed, &mut tally);
         run.inject_beyond("gossip");
-        let seen = run.see_story();
+        let seen = run.see_walkthrough();
         let last = seen.steps.last().expect("a step");
         let count = last.split(' ').nth(1).expect("a count");
         run.compare();

@@ -13,9 +13,9 @@ fn the_steps_come_first_and_the_causes_and_earlier_failures_follow() {
     let mut tally = Tally::default();
     let mut run = Run::open("two-phase-commit-steady", 1, &mut tally);
     run.press("n");
-    run.see_story();
+    run.see_walkthrough();
     run.press("n");
-    run.see_story();
+    run.see_walkthrough();
     let first = run.ask_why();
     assert!(
         first.contains("blocked?") && first.contains("1. All participants vote yes"),
@@ -39,7 +39,7 @@ fn the_steps_offer_the_fix_and_lead_back_to_their_moments() {
     let mut tally = Tally::default();
     let mut run = Run::open("steady", 1, &mut tally);
     run.press("8d");
-    let seen = run.see_story();
+    let seen = run.see_walkthrough();
     run.ask_why();
     while !run.lab().helps.as_ref().expect("a search").is_known() {
         tick(&mut run.state, 0, &mut || true);
@@ -69,7 +69,7 @@ fn a_mechanism_that_the_steps_show_is_named() {
         let mut run = Run::open(name, 1, &mut tally);
         run.lab().aim = Selection::Member(Address::Node(node));
         run.press(keys);
-        run.see_story();
+        run.see_walkthrough();
         let page = run.ask_why();
         assert!(page.lines().any(|row| row.contains(" By ") && row.contains(words)), "{page}");
     }
@@ -77,7 +77,7 @@ fn a_mechanism_that_the_steps_show_is_named() {
 
 #[test]
 #[ignore = "slow"]
-fn an_earlier_violation_is_not_part_of_a_later_story() {
+fn an_earlier_violation_is_not_part_of_a_later_walkthrough() {
     let mut tally = Tally::default();
     let mut run = Run::open("steady", 1, &mut tally);
     run.press("66");
@@ -85,7 +85,7 @@ fn an_earlier_violation_is_not_part_of_a_later_story() {
     run.press("00");
     run.advance(2_000);
     run.press("99");
-    assert!(run.see_story().conclusion.starts_with("Unsafe earlier"));
+    assert!(run.see_walkthrough().conclusion.starts_with("Unsafe earlier"));
     let page = run.ask_why();
     assert!(
         page.contains("queue fills")
@@ -101,7 +101,7 @@ fn the_steps_outlast_their_records() {
     let mut tally = Tally::default();
     let mut run = Run::open("pbft-steady", 1, &mut tally);
     run.press("n");
-    let seen = run.see_story();
+    let seen = run.see_walkthrough();
     let end: EventId = run.lab().session().next_record();
     while run.lab().session().memory_begins() < end {
         run.advance(20_000);
@@ -134,7 +134,7 @@ fn liars_that_stop_the_chain_are_not_told_as_outvoted() {
     for seed in 1..=24 {
         let mut run = Run::open("tendermint-steady", seed, &mut tally);
         run.inject_beyond("tendermint");
-        let seen = run.see_story();
+        let seen = run.see_walkthrough();
         if !seen.conclusion.starts_with("Stopped") {
             continue;
         }
@@ -154,7 +154,7 @@ fn the_causes_of_a_forked_log_point_at_the_lie_of_the_steps() {
     for seed in 1..=4 {
         let mut run = Run::open("steady", seed, &mut tally);
         run.press("66");
-        let seen = run.see_story();
+        let seen = run.see_walkthrough();
         let write = seen.steps[0].trim_end_matches('.').rsplit(' ').next().expect("a name");
         run.ask_why();
         run.key(Code::Tab);
@@ -171,7 +171,7 @@ fn no_fix_is_ruled_out_before_the_hint_offers_a_defence() {
     let mut tally = Tally::default();
     let mut run = Run::open("steady", 1, &mut tally);
     run.press("66");
-    run.see_story();
+    run.see_walkthrough();
     run.ask_why();
     while !run.lab().helps.as_ref().expect("a search").is_known() {
         tick(&mut run.state, 0, &mut || true);

@@ -109,7 +109,7 @@ impl Run<'_> {
         columns
     }
 
-    fn see_story(&mut self) -> Seen {
+    fn see_walkthrough(&mut self) -> Seen {
         let mut seen = Seen::default();
         for _ in 0..200 {
             self.play_frame();
@@ -133,7 +133,7 @@ impl Run<'_> {
         panic!("{}: no verdict after {seen:?}", self.name);
     }
 
-    /// Lists what the explanation has that the story did not, or lacks.
+    /// Lists what the explanation has that the walkthrough did not, or lacks.
     fn check_recap(&mut self, seen: &Seen) -> Vec<String> {
         let mut flaws = Vec::new();
         let page = self.ask_why();
@@ -177,7 +177,7 @@ impl Run<'_> {
 
 #[test]
 #[ignore = "slow"]
-fn the_explanation_and_the_comparison_are_about_the_story() {
+fn the_explanation_and_the_comparison_are_about_the_walkthrough() {
     let mut tally = Tally::default();
     let mut flaws = Vec::new();
     let mut told = 0;
@@ -188,7 +188,7 @@ fn the_explanation_and_the_comparison_are_about_the_story() {
         if !run.inject(variant, u16::from(seed % 4 == 0)) {
             continue;
         }
-        let seen = run.see_story();
+        let seen = run.see_walkthrough();
         let mut found = run.check_recap(&seen);
         if !seen.steps.is_empty() {
             told += 1;
@@ -198,7 +198,7 @@ fn the_explanation_and_the_comparison_are_about_the_story() {
     }
     println!("{} runs, {} refusals, {told} with steps", tally.runs, tally.refused);
     assert!(flaws.is_empty(), "{}", flaws.join("\n"));
-    assert!(2 * told > tally.runs, "too few stories are left to check");
+    assert!(2 * told > tally.runs, "too few walkthroughs are left to check");
 }
 
 #[test]

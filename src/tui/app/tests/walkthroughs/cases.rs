@@ -1,10 +1,10 @@
-//! The stories that a user must get for certain keys, and statements that were once false.
+//! The walkthroughs that a user must get for certain keys, and statements that were once false.
 
 use std::collections::BTreeSet;
 
 use super::super::witness::Witness;
 use super::super::{Run, SCENARIOS, Tally};
-use super::{SMALL, Story};
+use super::{SMALL, Telling};
 use crate::lab::{RunCommand, Seek, Session};
 use crate::narration::walkthrough::Fact;
 use crate::narration::walkthrough::fact::{Harm, Missed};
@@ -15,11 +15,11 @@ use crate::tui::views::view_inputs::Selection;
 type IsWanted = fn(&Fact) -> bool;
 
 impl Run<'_> {
-    pub(super) fn story_of(&mut self, keys: &str) -> Story {
+    pub(super) fn telling_of(&mut self, keys: &str) -> Telling {
         self.press(keys);
-        let story = self.hear_story();
-        assert!(story.flaws.is_empty(), "{keys}: {story:#?}");
-        story
+        let telling = self.hear_walkthrough();
+        assert!(telling.flaws.is_empty(), "{keys}: {telling:#?}");
+        telling
     }
 
     fn rewind(&mut self, to: Instant) {
@@ -29,7 +29,7 @@ impl Run<'_> {
     }
 }
 
-impl Story {
+impl Telling {
     #[track_caller]
     pub(super) fn assert_tells(&self, is_wanted: IsWanted) {
         assert!(self.facts.iter().any(is_wanted), "{self:#?}");
@@ -44,7 +44,7 @@ fn has_lost_a_response(session: &Session) -> bool {
 
 #[test]
 #[ignore = "slow"]
-fn the_nine_keys_tell_nine_different_stories() {
+fn the_nine_keys_have_nine_different_walkthroughs() {
     let marks: [(&str, IsWanted); 9] = [
         ("1", |fact| matches!(fact, Fact::Commits { .. })),
         ("22", |fact| matches!(fact, Fact::MakesUp { .. })),
@@ -62,14 +62,14 @@ fn the_nine_keys_tell_nine_different_stories() {
         for (keys, mark) in marks {
             let mut run = Run::fresh("steady", seed, &mut tally);
             run.advance(seed % 4 * 333);
-            let story = run.story_of(keys);
+            let telling = run.telling_of(keys);
             if keys == "33" && !has_lost_a_response(run.lab().session()) {
                 // The leader was replaced before it could lose one.
-                story.assert_tells(|fact| matches!(fact, Fact::Hit { harm: Harm::Dropped, .. }));
+                telling.assert_tells(|fact| matches!(fact, Fact::Hit { harm: Harm::Dropped, .. }));
             } else {
-                story.assert_tells(mark);
+                telling.assert_tells(mark);
             }
-            remarks.insert(story.remark);
+            remarks.insert(telling.remark);
         }
         assert_eq!(remarks.len(), 9, "{remarks:#?}");
     }
@@ -81,10 +81,10 @@ fn a_reconnected_leader_steps_down_discards_and_catches_up() {
     let mut tally = Tally::default();
     for seed in share(1..=8) {
         let mut run = Run::open("steady", seed, &mut tally);
-        run.story_of("88");
-        let story = run.story_of("0");
+        run.telling_of("88");
+        let telling = run.telling_of("0");
         let is_whole = matches!(
-            story.facts[..],
+            telling.facts[..],
             [
                 Fact::ComesBack { missed: Missed::Commits { .. }, .. },
                 Fact::Decision(D::StepsDown(_)),
@@ -92,7 +92,7 @@ fn a_reconnected_leader_steps_down_discards_and_catches_up() {
                 Fact::MakesUp { .. }
             ]
         );
-        assert!(is_whole && story.verdict.starts_with("Recovered"), "{story:#?}");
+        assert!(is_whole && telling.verdict.starts_with("Recovered"), "{telling:#?}");
     }
 }
 
@@ -102,11 +102,11 @@ fn a_crashed_node_that_is_restarted_by_hand_catches_up() {
     let mut tally = Tally::default();
     for (keys, words) in [("2k", "has missed"), ("2w", "empty disk")] {
         let mut run = Run::open("steady", 1, &mut tally);
-        run.story_of("1");
+        run.telling_of("1");
         run.aim_at(1);
-        let story = run.story_of(keys);
-        story.assert_tells(|fact| matches!(fact, Fact::MakesUp { .. }));
-        assert!(story.steps[0].contains(words), "{story:#?}");
+        let telling = run.telling_of(keys);
+        telling.assert_tells(|fact| matches!(fact, Fact::MakesUp { .. }));
+        assert!(telling.steps[0].contains(words), "{telling:#?}");
     }
 }
 
@@ -117,9 +117,9 @@ fn every_protocol_with_a_failover_or_a_quorum_tells_of_it() {
     let names = SCENARIOS[..8].iter().filter(|name| **name != "paxos-steady");
     for (name, seed) in share(names.flat_map(|name| (1..=4).map(move |seed| (*name, seed)))) {
         let mut run = Run::open(name, seed, &mut tally);
-        let story = run.story_of("1");
+        let telling = run.telling_of("1");
         if name != "quorum-store-steady" {
-            story.assert_tells(|fact| {
+            telling.assert_tells(|fact| {
                 use Fact::{Elected, GetsLease, RecoversLog, StartsView, TakesTurn};
                 matches!(
                     fact,
@@ -139,14 +139,14 @@ fn every_protocol_with_a_failover_or_a_quorum_tells_of_it() {
         });
         while voters.len() > needed {
             run.lab().aim = Selection::Member(voters.remove(0));
-            run.story_of("1");
+            run.telling_of("1");
         }
         run.lab().aim = Selection::Member(voters[(seed % needed as u64) as usize]);
-        let story = run.story_of(if seed > 2 { "1" } else { "88" });
-        story.assert_tells(|fact| {
+        let telling = run.telling_of(if seed > 2 { "1" } else { "88" });
+        telling.assert_tells(|fact| {
             matches!(fact, Fact::LacksQuorum { .. } | Fact::NoSideHasQuorum { .. })
         });
-        assert!(story.verdict.starts_with("Stopped, but safe"), "{story:#?}");
+        assert!(telling.verdict.starts_with("Stopped, but safe"), "{telling:#?}");
     }
 }
 
@@ -159,10 +159,10 @@ fn a_first_candidate_that_loses_is_given_a_reason() {
     let text = r#"Scenario(title: "t", protocol: Raft(election_timeout: "150ms..170ms"), nodes: 5,
         workload: Register(clients: 3, rate_per_second: 50, keys: 4), until: "20s")"#;
     for seed in 1..=12 {
-        let story = Run::of_text("close timeouts", text, seed, &mut tally).story_of("1");
-        let candidate = &story.steps[0][..2];
-        assert!(story.steps[1].starts_with(candidate), "{story:#?}");
-        defeats += usize::from(story.steps[1].contains("loses"));
+        let telling = Run::of_text("close timeouts", text, seed, &mut tally).telling_of("1");
+        let candidate = &telling.steps[0][..2];
+        assert!(telling.steps[1].starts_with(candidate), "{telling:#?}");
+        defeats += usize::from(telling.steps[1].contains("loses"));
     }
     assert!(defeats > 0);
 }
@@ -177,10 +177,10 @@ fn a_lucky_run_does_not_say_that_the_fault_is_tolerated() {
         ("two-phase-commit-steady", "1", "keys stay locked"),
     ];
     for (name, keys, warning) in cases {
-        let story = Run::open(name, 1, &mut tally).story_of(keys);
+        let telling = Run::open(name, 1, &mut tally).telling_of(keys);
         assert!(
-            story.verdict.contains("in this run") && story.remark.contains(warning),
-            "{story:#?}"
+            telling.verdict.contains("in this run") && telling.remark.contains(warning),
+            "{telling:#?}"
         );
     }
 }
@@ -191,7 +191,7 @@ fn a_partition_before_paxos_has_settled_reaches_a_verdict() {
     let mut tally = Tally::default();
     let mut run = Run::open("paxos-steady", 1, &mut tally);
     run.rewind(Instant(1_000));
-    assert!(run.story_of("88").verdict.contains("no two nodes disagree"));
+    assert!(run.telling_of("88").verdict.contains("no two nodes disagree"));
 }
 
 #[test]
@@ -199,14 +199,14 @@ fn a_partition_before_paxos_has_settled_reaches_a_verdict() {
 fn a_verdict_changes_with_the_run_and_outlasts_a_switch() {
     let mut tally = Tally::default();
     let mut run = Run::open("steady", 1, &mut tally);
-    let leak = run.story_of("5m");
+    let leak = run.telling_of("5m");
     assert!(leak.verdict.starts_with("Degraded"), "{leak:#?}");
     run.lab().apply(RunCommand::Set { switch: "pre_vote".to_owned(), on: true });
     // The leak ends in a crash, and so in a failover.
     run.advance(6_000);
     assert!(run.shows("no request has failed") && !run.shows("Degraded"), "{}", run.screen(SMALL));
     run.rewind(Instant(2_000_001));
-    assert_eq!(run.hear_story().steps, leak.steps);
+    assert_eq!(run.hear_walkthrough().steps, leak.steps);
 }
 
 #[test]
@@ -248,9 +248,9 @@ fn an_error_that_is_over_is_asked_about_in_the_past_tense() {
 #[ignore = "slow"]
 fn a_crash_loop_names_no_crashed_node_as_a_voter() {
     let mut tally = Tally::default();
-    let story = Run::open("multi-paxos-steady", 1, &mut tally).story_of("7v");
-    story.assert_tells(|fact| matches!(fact, Fact::SharesBug { .. }));
-    assert!(!story.steps.concat().contains("can vote"), "{story:#?}");
+    let telling = Run::open("multi-paxos-steady", 1, &mut tally).telling_of("7v");
+    telling.assert_tells(|fact| matches!(fact, Fact::SharesBug { .. }));
+    assert!(!telling.steps.concat().contains("can vote"), "{telling:#?}");
 }
 
 #[test]
@@ -274,10 +274,11 @@ fn the_restarted_coordinator_is_named_as_what_ends_the_doubt() {
     let mut tally = Tally::default();
     for seed in 1..=6 {
         let mut run = Run::open("two-phase-commit-steady", seed, &mut tally);
-        run.story_of("n");
-        run.story_of("n");
-        let story = run.story_of("0");
-        story.assert_tells(|fact| matches!(fact, Fact::EndsDoubt { source: Address::Node(1), .. }));
+        run.telling_of("n");
+        run.telling_of("n");
+        let telling = run.telling_of("0");
+        telling
+            .assert_tells(|fact| matches!(fact, Fact::EndsDoubt { source: Address::Node(1), .. }));
     }
 }
 
@@ -286,8 +287,8 @@ fn the_restarted_coordinator_is_named_as_what_ends_the_doubt() {
 fn a_healed_fault_does_not_take_the_only_row_from_the_current_error() {
     let mut tally = Tally::default();
     let mut run = Run::open("two-phase-commit-steady", 1, &mut tally);
-    run.story_of("n");
-    run.story_of("n");
+    run.telling_of("n");
+    run.telling_of("n");
     let text = run.screen(SMALL);
     assert!(text.contains("ERROR   Transaction in doubt"), "{text}");
 }

@@ -21,10 +21,10 @@ fn a_latent_fault_gets_no_credit_for_what_an_earlier_one_does() {
         let mut run = Run::open("steady", seed, &mut tally);
         let leader = run.lab().leader().expect("a leader").index() as u16;
         run.aim_at((leader + 1) % 5 + 1);
-        run.story_of("3s");
+        run.telling_of("3s");
         run.aim_at((leader + 2) % 5 + 1);
-        let story = run.story_of("5w");
-        assert_eq!((story.word.as_str(), story.steps.len()), ("LATENT", 0), "{story:#?}");
+        let telling = run.telling_of("5w");
+        assert_eq!((telling.word.as_str(), telling.steps.len()), ("LATENT", 0), "{telling:#?}");
         let page = run.ask_why();
         assert!(page.contains("same without F2") && !page.contains("masked"), "{page}");
         assert!(!run.links().contains(&Link::Containment), "{page}");
@@ -36,11 +36,11 @@ fn a_latent_fault_gets_no_credit_for_what_an_earlier_one_does() {
 fn a_fault_that_adds_nothing_to_an_outage_is_not_told_as_its_cause() {
     let mut tally = Tally::default();
     let mut run = Run::open("multi-paxos-steady", 3, &mut tally);
-    run.story_of("7v");
+    run.telling_of("7v");
     let running = run.lab().scene.nodes.iter().position(|node| node.life == ProcessState::Up);
     run.aim_at(running.expect("a node between two crashes") as u16 + 1);
-    let story = run.story_of("1");
-    assert!(!story.facts.iter().any(|fact| matches!(fact, Fact::GivesUp { .. })), "{story:#?}");
+    let telling = run.telling_of("1");
+    assert!(!telling.facts.iter().any(|fact| matches!(fact, Fact::GivesUp { .. })), "{telling:#?}");
     let page = run.ask_why();
     assert!(page.contains("What has F2 done?"), "{page}");
 }
@@ -53,10 +53,10 @@ fn elections_are_not_told_as_one_lost_message() {
         let mut run = Run::open("steady", seed, &mut tally);
         let leader = run.lab().leader().expect("a leader").index() as u16;
         run.aim_at((leader + 1) % 5 + 1);
-        let story = run.story_of("8d");
+        let telling = run.telling_of("8d");
         let is_ending =
             |fact: &Fact| matches!(fact, Fact::Served { .. } | Fact::DecidesAnyway { .. });
-        assert!(!story.facts.iter().any(is_ending), "{story:#?}");
+        assert!(!telling.facts.iter().any(is_ending), "{telling:#?}");
     }
 }
 
@@ -66,8 +66,8 @@ fn a_correct_detection_is_no_error() {
     let mut tally = Tally::default();
     let mut run = Run::open("swim-steady", 29, &mut tally);
     run.aim_at(1);
-    let story = run.story_of("1");
-    story.assert_tells(|fact| matches!(fact, Fact::Decision(DecisionKind::TimesOut(..))));
+    let telling = run.telling_of("1");
+    telling.assert_tells(|fact| matches!(fact, Fact::Decision(DecisionKind::TimesOut(..))));
     run.ask_why();
     assert_eq!(run.links().last(), Some(&Link::Reaction));
 }
@@ -78,12 +78,12 @@ fn lost_heartbeats_are_judged_by_accuracy_and_stay_in_the_lanes() {
     let mut tally = Tally::default();
     let mut run = Run::open("phi-accrual-steady", 1, &mut tally);
     run.aim_at(2);
-    let story = run.story_of("8c");
-    assert!(story.verdict.ends_with("is wrong about n2."), "{story:#?}");
+    let telling = run.telling_of("8c");
+    assert!(telling.verdict.ends_with("is wrong about n2."), "{telling:#?}");
     let lanes = |run: &mut Run<'_>| Assessment::of(run.lab().session()).failure_lanes().len();
     assert_eq!(lanes(&mut run), 1);
-    let story = run.story_of("0");
-    assert!(story.verdict.contains("wrongly suspected"), "{story:#?}");
+    let telling = run.telling_of("0");
+    assert!(telling.verdict.contains("wrongly suspected"), "{telling:#?}");
     assert_eq!(lanes(&mut run), 1);
     let page = run.ask_why();
     assert!(page.contains("accuracy") && !page.contains("completeness"), "{page}");
@@ -103,7 +103,7 @@ fn a_verdict_and_its_steps_claim_no_more_than_the_run_shows() {
     ] {
         let mut run = Run::open(name, 1, &mut tally);
         run.aim_at(node);
-        run.story_of(keys);
+        run.telling_of(keys);
         let text = run.screen(SMALL) + &run.ask_why();
         let text = text.to_lowercase();
         assert!(text.contains(&said.to_lowercase()), "{said}\n{text}");
@@ -147,9 +147,9 @@ fn an_abort_is_not_told_as_the_result_of_a_client_s_lost_attempt() {
     for seed in 1..=6 {
         let mut run = Run::open("three-phase-commit-steady", seed, &mut tally);
         run.aim_at(2);
-        let story = run.story_of("1");
-        if let [Fact::Hit { from, to, .. }, Fact::Decision(_), Fact::Rejected] = story.facts[..] {
-            assert!(from.is_node() && to.is_node(), "{story:#?}");
+        let telling = run.telling_of("1");
+        if let [Fact::Hit { from, to, .. }, Fact::Decision(_), Fact::Rejected] = telling.facts[..] {
+            assert!(from.is_node() && to.is_node(), "{telling:#?}");
             aborts += 1;
         }
     }
@@ -163,9 +163,9 @@ fn a_suspicion_follows_from_the_heartbeat_of_the_suspect() {
     for seed in 1..=4 {
         let mut run = Run::open("phi-accrual-steady", seed, &mut tally);
         run.aim_at(4);
-        let story = run.story_of("8s");
-        let [Fact::Hit { from, .. }, Fact::Suspects { member, .. }] = story.facts[..] else {
-            panic!("{story:#?}");
+        let telling = run.telling_of("8s");
+        let [Fact::Hit { from, .. }, Fact::Suspects { member, .. }] = telling.facts[..] else {
+            panic!("{telling:#?}");
         };
         assert_eq!(from, member);
     }
@@ -177,9 +177,9 @@ fn a_verdict_does_not_deny_that_a_liar_is_suspected() {
     let mut tally = Tally::default();
     let mut run = Run::open("phi-accrual-steady", 1, &mut tally);
     run.aim_at(5);
-    let story = run.story_of("6w");
-    story.assert_tells(|fact| matches!(fact, Fact::Suspects { .. }));
-    assert!(story.verdict.contains("honest"), "{story:#?}");
+    let telling = run.telling_of("6w");
+    telling.assert_tells(|fact| matches!(fact, Fact::Suspects { .. }));
+    assert!(telling.verdict.contains("honest"), "{telling:#?}");
 }
 
 #[test]
@@ -189,9 +189,9 @@ fn the_harm_of_two_faults_is_not_laid_on_the_one_whose_repair_is_told() {
     let mut run = Run::open("pbft-steady", 1, &mut tally);
     for node in [2, 4] {
         run.aim_at(node);
-        run.story_of("1");
+        run.telling_of("1");
     }
-    run.story_of("00");
+    run.telling_of("00");
     let page = run.ask_why();
     assert!(page.contains("(F1)") && page.contains("(F2)"), "{page}");
 }
@@ -203,8 +203,8 @@ fn a_retried_transaction_keeps_its_outcome_in_the_picture() {
     let mut run = Run::open("three-phase-commit-steady", 347, &mut tally);
     let now = run.lab().session().clock();
     run.advance((5_500_000 - now.0) / 1_000);
-    let story = run.story_of("1");
-    story.assert_tells(|fact| matches!(fact, Fact::Unlock { .. }));
+    let telling = run.telling_of("1");
+    telling.assert_tells(|fact| matches!(fact, Fact::Unlock { .. }));
     let text = run.screen(SMALL);
     assert!(text.contains("aborted") && !text.contains("not voted"), "{text}");
 }
@@ -215,8 +215,8 @@ fn a_node_without_a_disk_loses_no_disk_state() {
     let mut tally = Tally::default();
     let mut run = Run::open("phi-accrual-steady", 1, &mut tally);
     run.aim_at(4);
-    let story = run.story_of("2w");
-    assert!(!story.steps.concat().contains("disk"), "{story:#?}");
+    let telling = run.telling_of("2w");
+    assert!(!telling.steps.concat().contains("disk"), "{telling:#?}");
     let lanes = Assessment::of(run.lab().session()).error_lanes();
     assert!(!lanes.iter().any(|lane| matches!(lane.what.kind, ErrorKind::LostState(..))));
 }

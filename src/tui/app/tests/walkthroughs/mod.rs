@@ -1,6 +1,6 @@
 //! Plays faults and repairs in real time, and holds their steps, verdicts and lanes to the raw trace.
 //!
-//! With `--nocapture`, the sweeps print each story, and how many runs have steps.
+//! With `--nocapture`, the sweeps print each walkthrough, and how many runs have steps.
 
 mod cases;
 mod evidence;
@@ -23,7 +23,7 @@ const SMALL: (u16, u16) = (80, 24);
 
 /// What the user has been told about a fault or a repair.
 #[derive(Debug, Default)]
-struct Story {
+struct Telling {
     facts: Vec<Fact>,
     steps: Vec<String>,
     word: String,
@@ -45,71 +45,71 @@ impl Run<'_> {
     }
 
     /// Plays until the verdict is on the screen, and checks each step as it appears.
-    fn hear_story(&mut self) -> Story {
-        let mut story = Story::default();
+    fn hear_walkthrough(&mut self) -> Telling {
+        let mut telling = Telling::default();
         for _ in 0..FRAMES_MAX {
             self.play_frame();
             self.witness.catch_up(self.state.lab.as_ref().expect("an open run").session());
-            self.read_frame(&mut story);
-            if !story.verdict.is_empty() {
+            self.read_frame(&mut telling);
+            if !telling.verdict.is_empty() {
                 break;
             }
         }
-        if story.verdict.is_empty() {
-            story.flaws.push("no verdict within 15 s".to_owned());
+        if telling.verdict.is_empty() {
+            telling.flaws.push("no verdict within 15 s".to_owned());
         }
-        if !matches!(story.steps.len(), 0 | 2..=4) {
-            story.flaws.push("not two to four steps".to_owned());
+        if !matches!(telling.steps.len(), 0 | 2..=4) {
+            telling.flaws.push("not two to four steps".to_owned());
         }
-        if !self.shows(&story.verdict) || !self.shows(&story.remark) {
-            story.flaws.push("the conclusion does not fit".to_owned());
+        if !self.shows(&telling.verdict) || !self.shows(&telling.remark) {
+            telling.flaws.push("the conclusion does not fit".to_owned());
         }
         if has_failure_before_error(&Assessment::of(self.lab().session())) {
-            story.flaws.push("a failure begins before any error".to_owned());
+            telling.flaws.push("a failure begins before any error".to_owned());
         }
-        let Story { steps, word, verdict, remark, .. } = &story;
+        let Telling { steps, word, verdict, remark, .. } = &telling;
         println!("{}: {} => {word}: {verdict} {remark}", self.name, steps.join(" | "));
-        for flaw in &mut story.flaws {
+        for flaw in &mut telling.flaws {
             *flaw = format!("{}: {flaw}", self.name);
         }
-        story
+        telling
     }
 
-    fn read_frame(&self, story: &mut Story) {
+    fn read_frame(&self, telling: &mut Telling) {
         self.summary(|summary| {
             let session = summary.moment.session;
             let shown = Headline::shown(summary);
             if shown.says[0].contains("failed")
                 && topic::told(summary).is_some_and(|told| told.contains("succeeded"))
             {
-                story.flaws.push("a success beneath a failure".to_owned());
+                telling.flaws.push("a success beneath a failure".to_owned());
             }
             let is_outdated = summary.assessment.cluster.leaders.is_empty()
                 && topic::told(summary).is_some_and(|told| told.contains("became leader"));
-            story.outdated_frames = if is_outdated { story.outdated_frames + 1 } else { 0 };
-            if story.outdated_frames == READING_FRAMES_MAX {
-                story.flaws.push("a new leader in a cluster without one".to_owned());
+            telling.outdated_frames = if is_outdated { telling.outdated_frames + 1 } else { 0 };
+            if telling.outdated_frames == READING_FRAMES_MAX {
+                telling.flaws.push("a new leader in a cluster without one".to_owned());
             }
             let Some(narration) = summary.narration else { return };
             let walkthrough = &narration.walkthrough;
-            if narration.stage == Stage::Events(story.steps.len() + 1) {
-                let event = &walkthrough.events[story.steps.len()];
+            if narration.stage == Stage::Events(telling.steps.len() + 1) {
+                let event = &walkthrough.events[telling.steps.len()];
                 let sentence = wording::sentence(session, event);
                 if !steps::is_true(session, walkthrough, event) {
-                    story.flaws.push(format!("false: {sentence}"));
+                    telling.flaws.push(format!("false: {sentence}"));
                 }
                 if !self.shows(&sentence) {
-                    story.flaws.push(format!("not on the screen: {sentence}"));
+                    telling.flaws.push(format!("not on the screen: {sentence}"));
                 }
-                story.facts.push(event.fact.clone());
-                story.steps.push(sentence);
+                telling.facts.push(event.fact.clone());
+                telling.steps.push(sentence);
             }
             if narration.has_verdict() && shown == Headline::read(summary) {
                 if !verdicts::is_true(session, &self.witness, &shown) {
-                    story.flaws.push(format!("false: {shown:?}"));
+                    telling.flaws.push(format!("false: {shown:?}"));
                 }
-                story.word = shown.word;
-                [story.verdict, story.remark] = shown.says;
+                telling.word = shown.word;
+                [telling.verdict, telling.remark] = shown.says;
             }
         });
     }
@@ -121,33 +121,33 @@ fn has_failure_before_error(run: &Assessment<'_>) -> bool {
     failure.is_some_and(|failure| error.is_none_or(|error| error > failure))
 }
 
-/// The stories of a sweep.
+/// The walkthroughs of a sweep.
 #[derive(Default)]
 struct Heard {
-    faults: Vec<Story>,
-    repairs: Vec<Story>,
+    faults: Vec<Telling>,
+    repairs: Vec<Telling>,
 }
 
 impl Heard {
     fn follow(&mut self, mut run: Run<'_>) {
-        self.faults.push(run.hear_story());
+        self.faults.push(run.hear_walkthrough());
         if run.lab().has_fault() {
             run.heal();
             run.lab().refresh();
-            self.repairs.push(run.hear_story());
+            self.repairs.push(run.hear_walkthrough());
         }
     }
 
     fn assert_flawless(&self) {
-        for (name, stories) in [("faults", &self.faults), ("repairs", &self.repairs)] {
-            let verdicts = stories.iter().filter(|story| !story.verdict.is_empty()).count();
-            let steps = stories.iter().filter(|story| !story.steps.is_empty()).count();
-            println!("{} {name}: {verdicts} with a verdict, {steps} with steps", stories.len());
+        for (name, tellings) in [("faults", &self.faults), ("repairs", &self.repairs)] {
+            let verdicts = tellings.iter().filter(|telling| !telling.verdict.is_empty()).count();
+            let steps = tellings.iter().filter(|telling| !telling.steps.is_empty()).count();
+            println!("{} {name}: {verdicts} with a verdict, {steps} with steps", tellings.len());
         }
-        let stories = self.faults.iter().chain(&self.repairs);
-        let flaws: Vec<&String> = stories.flat_map(|story| &story.flaws).collect();
+        let tellings = self.faults.iter().chain(&self.repairs);
+        let flaws: Vec<&String> = tellings.flat_map(|telling| &telling.flaws).collect();
         assert!(flaws.is_empty(), "{flaws:#?}");
-        let told = self.faults.iter().filter(|story| !story.steps.is_empty()).count();
+        let told = self.faults.iter().filter(|telling| !telling.steps.is_empty()).count();
         assert!(3 * told > self.faults.len(), "too few steps are left to check");
     }
 }

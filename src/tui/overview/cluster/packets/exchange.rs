@@ -100,7 +100,7 @@ fn all(frame: &Frame<'_>, messages: &[Look]) -> Vec<Exchange> {
     for look in messages {
         let MessagePath { from, to, detail, sent_at, .. } = look.path;
         let kind = detail.kind.name;
-        // A node tells each of its stories at a different moment.
+        // A node sends each of its conflicting values at a different moment.
         let sent_at = if liars.contains(&from) { Instant::ZERO } else { sent_at };
         groups.entry((from, true, kind, sent_at)).or_default().insert(to, *look);
         let incoming = groups.entry((to, false, kind, Instant::ZERO)).or_default();
