@@ -78,6 +78,7 @@ pub mod causes;
 pub mod cli;
 mod compat;
 mod design;
+mod english;
 pub mod experiments;
 pub mod faults;
 mod incidents;

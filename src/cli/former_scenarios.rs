@@ -1,6 +1,7 @@
 //! Lets a user's file pass its check if only a change to a built-in scenario has made it fail.
 
 use super::print_error;
+use crate::english;
 use crate::lab::scenario::revisions;
 
 /// Returns whether a file that has failed its check `passes` with the scenarios of some release. If
@@ -15,7 +16,7 @@ pub fn rescue(file: &str, text: &str, passes: impl Fn(&str) -> bool) -> bool {
     print_error(&format_args!(
         "warning: {file} passes only with the built-in scenarios of faultlab {release}. To run it \
          with those, write {}.\n",
-        pinned.join(" and ")
+        english::list(pinned, "and")
     ));
     true
 }

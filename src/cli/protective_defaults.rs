@@ -5,7 +5,8 @@ use std::fmt;
 use serde_json::{Value, json};
 
 use super::output::service_metrics::service_levels_json::stats;
-use super::output::text_layout::{format_thousands, wrap_hanging};
+use super::output::text_layout::wrap_hanging;
+use crate::english;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::service_levels::{Recorder, Stats};
@@ -62,7 +63,7 @@ impl Loss {
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [failed, then_failed] =
-            [self.with, self.without].map(|it| format_thousands(it.failed()));
+            [self.with, self.without].map(|it| english::thousands(it.failed()));
         match self.with.p99.zip(self.without.p99) {
             Some((p99, then)) if self.without.failed() < self.with.failed() + FAILURES_MIN => {
                 write!(

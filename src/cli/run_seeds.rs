@@ -3,8 +3,8 @@
 use std::ops::{ControlFlow, RangeInclusive};
 
 use super::output::progress_line::set_task;
-use super::output::text_layout::{count, format_thousands};
 use super::{CliError, Result};
+use crate::english;
 use crate::experiments::harness::trials::parallel_map;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::service_levels::{ObjectiveResult, Recorder};
@@ -40,7 +40,7 @@ pub(crate) fn run(
 ) -> Result<Vec<SeedResult>> {
     let (first, total) = (*seeds.start(), seeds.end() - seeds.start() + 1);
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    set_task(&format!("Running {}", count(total, "seed")));
+    set_task(&format!("Running {}", english::count(total, "seed")));
     // Run the first seed alone to fail fast: if it exceeds the event limit, the others will too.
     let mut results = vec![run_one(file, first, end)];
     if results[0].is_some() {
@@ -52,7 +52,7 @@ pub(crate) fn run(
         CliError::from(format!(
             "a run reached the limit of {} events (messages and timers); shorten it with --until, \
              or lower the request rate or the node count",
-            format_thousands(MOVES_MAX)
+            english::thousands(MOVES_MAX)
         ))
     })
 }

@@ -1,8 +1,8 @@
 //! Runs a scenario within the limit on the number of events, and predicts whether it will fit.
 
 use crate::cli::output::progress_line::set_task;
-use crate::cli::output::text_layout::{count, format_thousands};
 use crate::cli::{CliError, Result};
+use crate::english;
 use crate::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::build_simulation;
@@ -126,9 +126,9 @@ fn supervise(
     mut simulate: impl FnMut() -> Option<Instant>,
 ) -> Result<Option<String>> {
     let limit =
-        format!("the limit of {} events (messages and timers)", format_thousands(MOVES_MAX));
+        format!("the limit of {} events (messages and timers)", english::thousands(MOVES_MAX));
     let (mut predictions, mut clock) = (Vec::new(), Instant::ZERO);
-    let nodes = count(scenario.nodes.into(), "node");
+    let nodes = english::count(scenario.nodes, "node");
     for step in 0..MOVES_MAX / EVENTS_PER_STEP {
         set_task(&format!("Simulating {nodes}, at {clock} of {until}: {name}"));
         let Some(now) = simulate() else {
@@ -144,7 +144,7 @@ fn supervise(
         let certain =
             predictions.first().copied().filter(|_| arrivals(scenario, until) > MOVES_MAX);
         if let Some(at) = certain.or(agreed_prediction(&predictions)) {
-            let seconds = format_thousands(at.0 / Span::secs(1).0);
+            let seconds = english::thousands(at.0 / Span::secs(1).0);
             let message = format!("`{name}` would reach {limit} after about {seconds} s; {ADVICE}");
             return Err(CliError::from(message));
         }

@@ -18,6 +18,7 @@ use serde::Serialize;
 
 use super::Trials;
 use super::matrix::token;
+use crate::english;
 use crate::faults::random_schedule::{FaultMix, storm};
 use crate::lab::scenario::{PlannedFault, builtin};
 use crate::lab::{Report, Scenario, Trial, read_scenario};
@@ -388,7 +389,7 @@ impl Arrow {
                     |scenario| count_violations(property, trials, |_| Cow::Borrowed(scenario));
                 let (first, second, all) = (count(&by_scenario), count(&of_scenario), trials.count);
                 let (violation, runs) =
-                    (display_names::for_property(property).violation, format_run_count(all));
+                    (display_names::for_property(property).violation, english::count(all, "run"));
                 let evidence = format!(
                     "{violation} in {first} of {runs} with a scripted {} fault, and in {second} \
                      of {runs} with a scripted {} fault",
@@ -405,7 +406,7 @@ impl Arrow {
                 let counterexamples = count_violations(property, trials, storm);
                 let all = trials.count;
                 let (violation, runs) =
-                    (display_names::for_property(property).violation, format_run_count(all));
+                    (display_names::for_property(property).violation, english::count(all, "run"));
                 let found = if counterexamples == 0 {
                     "no counterexample in".to_owned()
                 } else {
@@ -423,10 +424,6 @@ impl Arrow {
         let Arrow { by, of, says, source, .. } = *self;
         Ok(Proved { by, claim: self.claim(), of, holds, says, evidence, runs, token, source })
     }
-}
-
-fn format_run_count(count: u64) -> String {
-    format!("{count} run{}", if count == 1 { "" } else { "s" })
 }
 
 /// Builds a five-node Raft scenario with the given faults.

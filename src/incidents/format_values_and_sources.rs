@@ -5,8 +5,7 @@ use super::IncidentRun;
 use super::format::{
     Class, Condition, Element, Fact, Incident, Measure, Role, Statistic, Step, Test,
 };
-
-use crate::sim::event_and_timer_text::format_thousands;
+use crate::english;
 
 /// A segment of a text template: literal text or a placeholder.
 pub(super) enum TemplateSegment<'a> {
@@ -141,7 +140,7 @@ impl Incident {
             }
             Some(Measure::Load(..)) => format!("{value:.0}×"),
             _ if value >= 1e6 => format!("{} million", libm::round(value / 1e5) / 10.0),
-            _ => format_thousands(libm::round(value) as u64),
+            _ => english::thousands(libm::round(value) as u64),
         }
     }
 

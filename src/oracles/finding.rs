@@ -269,12 +269,6 @@ pub(crate) fn format_with_slo(latency: Span, slo: Span) -> String {
     format!("{} (SLO {})", format_over_bound(latency, slo), format_exact(slo))
 }
 
-/// Formats a count with a noun whose plural ends in s: `1 write`, `2 writes`.
-pub(crate) fn format_count(count: impl fmt::Display + TryInto<u8> + Copy, noun: &str) -> String {
-    let is_one = count.try_into().is_ok_and(|count| count == 1);
-    format!("{count} {noun}{}", if is_one { "" } else { "s" })
-}
-
 /// Describes a log entry: `c1#7`, `a no-op` or `a membership change`.
 pub(super) fn describe_entry(slot: Slot) -> String {
     match request_for_key(slot.value) {

@@ -105,14 +105,6 @@ pub(crate) fn timer_title(timer: &str) -> &str {
     }
 }
 
-/// Formats a number with thousands separators: `3,381`.
-pub(crate) fn format_thousands(number: u64) -> String {
-    match number {
-        0..1_000 => number.to_string(),
-        _ => format!("{},{:03}", format_thousands(number / 1_000), number % 1_000),
-    }
-}
-
 /// The number of values in the block from which a client takes those that it writes.
 pub(crate) const VALUES_PER_CLIENT: u64 = 1_000_000;
 /// What Byzantine nodes add to a value, and the mark that shows it. Any run can have the `*`, and
@@ -243,14 +235,4 @@ pub(crate) fn shorten_surge_ids(text: Cow<'_, str>) -> Cow<'_, str> {
             None => format!("{done}#{piece}"),
         }
     }))
-}
-
-/// Joins words as in a sentence: `a, b and c`.
-pub(crate) fn join_with_and(words: &[impl ToString], conjunction: &str) -> String {
-    let words: Vec<String> = words.iter().map(ToString::to_string).collect();
-    match &words[..] {
-        [] => String::new(),
-        [only] => only.clone(),
-        [first @ .., last] => format!("{} {conjunction} {last}", first.join(", ")),
-    }
 }

@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::english;
+
 #[doc(hidden)]
 pub use crate::compat::types::talks_audience_votes::*;
-use crate::oracles::finding::format_count;
 
 /// Maximum number of votes for an answer: more than any hall has seats.
 pub const VOTES_MAX: u32 = 100_000;
@@ -38,7 +39,7 @@ impl Votes {
             return Err(format!("A count is not a number from 0 to {VOTES_MAX}; {expected}"));
         };
         if hands.len() != answers {
-            return Err(format!("Found {}; {expected}", format_count(hands.len(), "number")));
+            return Err(format!("Found {}; {expected}", english::count(hands.len(), "number")));
         }
         if total(&hands) == 0 {
             return Err("All counts are zero; expected at least one vote".to_owned());

@@ -2,6 +2,7 @@
 
 use super::format::Homework;
 use super::near_miss;
+use crate::english;
 use crate::faults;
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::scenario::{Expectation, Scenario, builtin};
@@ -174,12 +175,12 @@ fn unmet_requirements(
         reasons.push("The exercise counts faults, so it does not allow manual mode.".to_owned());
     }
     if actions > homework.faults as usize {
-        let (limit, s) = (homework.faults, if homework.faults == 1 { "" } else { "s" });
+        let limit = english::count(homework.faults, "fault");
         let has_switch =
             session.commands().iter().any(|(_, command)| describe_switch(command).is_some());
         let counting = if has_switch { ", counting switch changes" } else { "" };
         reasons.push(format!(
-            "The exercise allows at most {limit} fault{s}, but the run has {actions}{counting}."
+            "The exercise allows at most {limit}, but the run has {actions}{counting}."
         ));
     }
     let by_hand = session.faults().into_iter().filter(|(fault, _)| fault.origin == Origin::Hand);

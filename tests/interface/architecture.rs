@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 /// The other modules that each top-level module may import. Dependencies only point to lower
 /// layers.
 const MAY_IMPORT: &[(&str, &[&str])] = &[
+    ("english", &[]),
     ("sim", &[]),
     ("mechanisms", &["sim"]),
     ("protocols", &["mechanisms", "sim"]),
@@ -203,10 +204,12 @@ fn modules_import_only_lower_layers() {
             // Allow glob imports from `compat`, which is how a module re-exports its deprecated
             // names.
             let is_old_name = module_name == "compat" && mention.binds == Some("*");
+            let is_own = module_name == source.top_module();
             // `share` exists only in tests.
-            let is_own = module_name == source.top_module() || module_name == "share";
+            let is_common = matches!(module_name, "english" | "share");
             let is_exception = (source.path.as_str(), module_name) == UPWARD_IMPORT;
-            if !is_own && !is_old_name && !is_exception && !below.contains(&module_name) {
+            if !(is_own || is_common || is_old_name || is_exception || below.contains(&module_name))
+            {
                 wrong.push(format!("{}: {}", source.path, mention.path.join("::")));
             }
         }

@@ -4,8 +4,8 @@
 //! and a rerun in which the fault affects a majority shows that placement was the reason.
 
 use super::ContainmentEvent;
-use crate::causes::render::join_with_and;
 use crate::causes::trace::index::{Index, Memory};
+use crate::english;
 use crate::sim::{
     Address, ClientReport, Domain, EventKind, FaultId, Input, NodeSelector, TimedInput,
 };
@@ -60,7 +60,7 @@ fn placement_containment(
         Domain::Version => ("staggered versions", "ran"),
         Domain::Rack | Domain::Zone | Domain::Region => ("anti-affinity", "ran in"),
     };
-    let (names, what) = (join_with_and(targets, "and"), domain.word());
+    let (names, what) = (english::list(targets, "and"), domain.word());
     let text = format!("only {names} {did} that {what}, so the other nodes kept serving");
     Some(ContainmentEvent::once(by, at, text, vec![fault]))
 }

@@ -4,14 +4,13 @@
 use std::collections::BTreeSet;
 
 use crate::causes::attribution::Attribution;
-use crate::causes::render::join_with_and;
 use crate::causes::trace::index::Index;
+use crate::english;
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::{Fault, Session};
 use crate::oracles::Signal;
 use crate::oracles::client_harm::Harm;
-use crate::oracles::finding::format_count;
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, EventId, EventKind, FaultId, ProcessState, Record, TimedInput};
 
@@ -38,7 +37,7 @@ pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, S
                 let names = session.targets_of(fault.id).unwrap_or_default();
                 format!(
                     "{label}: not activated, because no client sent a request to {}",
-                    join_with_and(names, "or")
+                    english::list(names, "or")
                 )
             }
             _ if session.activation_of(fault.id).is_none() => format!("{label}: not activated"),
@@ -49,7 +48,7 @@ pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, S
                     0 => format!("{label}: {verdict}, after affecting {affected}"),
                     fewer => format!(
                         "{label}: affected {affected}; a rerun without it has {}",
-                        format_count(fewer, "fewer failure")
+                        english::count(fewer, "fewer failure")
                     ),
                 }
             }
@@ -135,8 +134,7 @@ fn describe_affected(touched: &AffectedMessages) -> String {
     if touched.len() > LISTED_NODES_MAX {
         names.push(format!("{} more", touched.len() - LISTED_NODES_MAX));
     }
-    let messages = if all == 1 { "message" } else { "messages" };
-    format!("{all} {messages} to {}", join_with_and(&names, "and"))
+    format!("{} to {}", english::count(all, "message"), english::list(&names, "and"))
 }
 
 fn has_failure(session: &Session) -> bool {

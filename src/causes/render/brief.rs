@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use super::conditions::{Narrator, is_reaction};
 use super::exhibit::Exhibit;
-use super::join_with_and;
 use super::sharing::Sharing;
 use crate::causes::conditions::ConditionDetector;
 use crate::causes::conditions::aftermath::Aftermath;
@@ -18,12 +17,12 @@ use crate::causes::conditions::step::Step;
 use crate::causes::conditions::throughput::Throughput;
 use crate::causes::counterfactual::broken_rule;
 use crate::causes::{Chain, Reruns, explain_pending_request};
+use crate::english;
 use crate::lab::assessment::Assessment;
 use crate::lab::scenario::QuorumRule;
 use crate::lab::session::request_log::Status;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::text::decisions;
-use crate::lab::text::node_steps::as_sentence;
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{fault_descriptions, statements};
 use crate::lab::trace_queries::excerpt::is_message;
@@ -412,9 +411,9 @@ impl<'a> BriefWriter<'a> {
             line
         };
         let gap = Some(missing(&chosen)).filter(|it| !it.is_empty() && room > 0).map(|faults| {
-            let verb = if faults.len() == 1 { "contributes" } else { "contribute" };
+            let verb = english::agree(faults.len(), "contributes", "contribute");
             let text =
-                format!("these steps do not show how {} {verb}", join_with_and(&faults, "and"));
+                format!("these steps do not show how {} {verb}", english::list(&faults, "and"));
             Line::new(Stage::Error, text, at, Exhibit::Lanes)
         });
         chosen.iter().map(line).chain(gap).collect()
@@ -552,7 +551,7 @@ impl<'a> BriefWriter<'a> {
         lines.extend(errors);
         lines.extend(last);
         let names = Names::of(session.scenario());
-        lines.iter_mut().for_each(|line| line.text = as_sentence(&line.text, &names));
+        lines.iter_mut().for_each(|line| line.text = names.sentence(&line.text));
         let is_exact = |it: &&Reruns| it.without.values().all(|count| *count == 0);
         Brief {
             question: said.question,

@@ -1,12 +1,11 @@
 //! Says what the reruns without each fault showed.
 
-use super::join_with_and;
 use crate::causes::analysis::Reruns;
 use crate::causes::chain::{Chain, Confirmed};
 use crate::causes::explain_pending_request;
+use crate::english;
 use crate::lab::{Fault, Session};
 use crate::oracles::client_harm::Harm;
-use crate::sim::event_and_timer_text::format_thousands;
 use crate::sim::{FaultId, Rate};
 
 const AGAIN: &str = "rerun with the same seed";
@@ -22,7 +21,7 @@ fn remaining(harm: Harm, count: u64, quantifier: &str) -> String {
     match count {
         0 => format!("no request {one} in this period"),
         1 => format!("{quantifier}1 request {one} in this period"),
-        _ => format!("{quantifier}{} requests {many} in this period", format_thousands(count)),
+        _ => format!("{quantifier}{} requests {many} in this period", english::thousands(count)),
     }
 }
 
@@ -64,7 +63,7 @@ impl Chain {
             [one, two] => Some(format!("This needs both {one} and {two}: without either, {gone}")),
             all => Some(format!(
                 "This needs {}: without any one of them, {gone}",
-                join_with_and(all, "and")
+                english::list(all, "and")
             )),
         };
         let partial = match (&partial[..], measured(&partial)) {
@@ -77,7 +76,7 @@ impl Chain {
             }
             (all, _) => Some(format!(
                 "{} contribute, but leaving out only one of them does not prevent it",
-                join_with_and(all, "and")
+                english::list(all, "and")
             )),
         };
         // The counts would otherwise seem to be those of the whole run without the fault.

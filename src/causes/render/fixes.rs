@@ -2,11 +2,11 @@
 
 use crate::causes::counterfactual::confirm_remedy::{Effect, Fix, Grade};
 use crate::causes::counterfactual::remedy_search::{Outcome, Remedy, SENTENCES_MAX};
+use crate::english;
 use crate::lab::Scenario;
 use crate::lab::scenario::overrides;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::display_names;
-use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 
 /// Writes one setting as a command-line argument, quoted for a shell if necessary.
 fn argument((name, value): (&str, &str)) -> String {
@@ -48,7 +48,7 @@ impl Fix {
         let mean = |total: u64| match total * 10 / seeds {
             0 if total > 0 => "under 0.1".to_owned(),
             tenths @ 1..10 => format!("0.{tenths}"),
-            _ => format_thousands((total + seeds / 2) / seeds),
+            _ => english::thousands((total + seeds / 2) / seeds),
         };
         let means = counted.iter().map(|Effect { harm, before, after }| {
             let noun = match harm {
@@ -80,7 +80,7 @@ pub fn tell(remedies: &[Remedy]) -> Vec<String> {
     let (complete, partial): (Vec<&Remedy>, Vec<&Remedy>) =
         helping.partition(|it| it.outcome == Outcome::Prevented && it.left.0 == 0);
     let names: Vec<String> = complete.iter().take(2).map(|it| it.change.to_string()).collect();
-    let prevented = format!("With {}, this would not have happened.", join_with_and(&names, "or"));
+    let prevented = format!("With {}, this would not have happened.", english::list(&names, "or"));
     let reduced = partial.into_iter().map(|Remedy { change, left: (left, of), .. }| match left {
         0 => format!("With {change}, this would have been less likely."),
         _ => format!("With {change}, {left} of the {of} failures would have remained."),

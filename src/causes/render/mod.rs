@@ -16,13 +16,12 @@ use conditions::{error_name, is_reaction, is_term};
 
 use super::chain::{Chain, Containment};
 use super::explain_pending_request;
+use crate::english;
 use crate::lab::Session;
 use crate::mechanisms;
 use crate::oracles::Finding;
 use crate::oracles::client_harm::Harm;
-use crate::oracles::finding::format_count;
 use crate::sim::Instant;
-pub(super) use crate::sim::event_and_timer_text::join_with_and;
 
 /// Maximum number of lines in the text of a fault → error → failure chain.
 pub const LINES_MAX: usize = 10;
@@ -126,7 +125,7 @@ impl Chain {
         let all = session.faults().into_iter().map(|(fault, _)| fault);
         let ours = all.filter(|fault| self.faults.iter().any(|named| named.fault == fault.id));
         let mut faults: Vec<String> = ours.map(|it| format!("{}: {}", it.id, it.spec)).collect();
-        let label = if faults.len() == 1 { "Fault" } else { "Faults" };
+        let label = english::noun(faults.len(), "Fault");
         if faults.len() > FAULTS_MAX {
             let more = faults.split_off(FAULTS_MAX).len();
             faults.push(format!("and {more} more"));
@@ -137,7 +136,7 @@ impl Chain {
     fn opening_sentence(&self) -> String {
         match self.failures.iter().filter(|failure| !failure.same(&self.finding)).count() {
             0 => self.finding.text.clone(),
-            more => format!("{}, plus {}", self.finding.text, format_count(more, "more failure")),
+            more => format!("{}, plus {}", self.finding.text, english::count(more, "more failure")),
         }
     }
 
@@ -160,7 +159,7 @@ impl Chain {
         if Harm::of(&self.finding).is_some() {
             let by = Vec::from_iter(self.limiting_mechanisms());
             return (!by.is_empty())
-                .then(|| format!("Partly contained by {}.", join_with_and(&by, "and")));
+                .then(|| format!("Partly contained by {}.", english::list(&by, "and")));
         }
         // Describe only one mechanism. Prefer the one that the finding itself is about, then one
         // whose effect a rerun confirmed.

@@ -1,12 +1,12 @@
 //! The last sentence of an explanation of an outage.
 
+use crate::english;
 use crate::lab::Session;
 use crate::lab::assessment::Assessment;
 use crate::lab::text::findings::Said;
 use crate::lab::text::statements::{of_aborts, of_outage};
 use crate::oracles::client_harm::Harm;
 use crate::sim::Instant;
-use crate::sim::event_and_timer_text::format_thousands;
 
 /// Counts the harmed requests, and gives the count of the lanes too if that is larger.
 pub(super) fn said(session: &Session, harm: Harm, count: u64, are_aborted: bool) -> Said {
@@ -29,7 +29,7 @@ pub(super) fn said(session: &Session, harm: Harm, count: u64, are_aborted: bool)
         _ => return said,
     };
     if u64::from(all) > count {
-        said.statement = format!("{} ({} {scope})", said.statement, format_thousands(all.into()));
+        said.statement = format!("{} ({} {scope})", said.statement, english::thousands(all.into()));
     }
     said
 }

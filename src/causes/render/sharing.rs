@@ -3,10 +3,10 @@
 //! The trace does not follow a request through the services. So this counts the requests of each
 //! source and kind during the failure, and takes from the graph what they call.
 
-use super::join_with_and;
 use crate::causes::conditions::condition_kind::{Bottleneck, ConditionKind as K};
 use crate::causes::conditions::condition_log::Fact;
 use crate::causes::conditions::exposure::Harmed;
+use crate::english;
 use crate::lab::Session;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::service_levels::Traffic;
@@ -41,7 +41,7 @@ impl Sharing {
         let resource = self.resource(fact)?;
         if self.harms_more_than(self.dependent_requests()) {
             let names: Vec<_> = self.faulty.iter().map(|it| &self.graph.parts[*it].name).collect();
-            let names = join_with_and(&names, "or");
+            let names = english::list(&names, "or");
             return Some(format!(
                 "even requests that do not need {names} {verb}, because they share {resource}"
             ));

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use crate::cli::files::{self, FolderSearch, Skip};
 use crate::cli::idle_lines;
 use crate::cli::output::progress_line::{note_if_slow, set_task};
-use crate::cli::output::text_layout::{count, format_thousands, wrap_long_lines};
+use crate::cli::output::text_layout::wrap_long_lines;
 use crate::cli::run_within_event_limit::{
     require_fit, require_incident_fit, require_lesson_fit, require_talk_fit, require_what_ifs_fit,
 };
@@ -14,6 +14,7 @@ use crate::cli::{
     BAD_INPUT, CliError, NOT_AS_EXPECTED, Result, former_scenarios, print, print_error,
     resolve_run_argument,
 };
+use crate::english;
 use crate::faults::FaultSpec;
 use crate::incidents;
 use crate::incidents::scenario_reference::unknown_name_error;
@@ -104,14 +105,14 @@ fn check_folder(folder: &Path, args: &Args) -> Result<u8> {
 }
 
 fn count_of(codes: &[u8], noun: &str) -> String {
-    count(codes.len() as u64, noun)
+    english::count(codes.len(), noun)
 }
 
 /// Says how many of these exit codes are passes and failures.
 fn tally(codes: &[u8]) -> String {
     let failed: u64 = codes.iter().map(|code| u64::from(*code != 0)).sum();
     let passed = codes.len() as u64 - failed;
-    format!("{} passed, {} failed", format_thousands(passed), format_thousands(failed))
+    format!("{} passed, {} failed", english::thousands(passed), english::thousands(failed))
 }
 
 /// Describes what the search of `folder` left out, and why.
@@ -127,16 +128,16 @@ fn omissions(search: &FolderSearch, folder: &Path) -> Vec<String> {
             names.push(path.strip_prefix(folder).unwrap_or(path).display().to_string());
         }
         if !names.is_empty() {
-            let folders = count(names.len() as u64, noun);
+            let folders = english::count(names.len(), noun);
             lines.push(format!("Skipped {folders}: {}. {advice}", names.join(", ")));
         }
     }
     if search.other_files > 0 {
-        let others = count(search.other_files, "file");
+        let others = english::count(search.other_files, "file");
         lines.push(format!("Skipped {others} without the ending {ENDING}."));
     }
     for path in &search.truncated {
-        let limit = format_thousands(files::LISTED_MAX as u64);
+        let limit = english::thousands(files::LISTED_MAX as u64);
         lines.push(format!("warning: only {limit} entries of {} were read", path.display()));
     }
     lines

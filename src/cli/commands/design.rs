@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use crate::cli::launch_tui::{self, DisplayOptions};
-use crate::cli::output::text_layout::{capitalised, definitions, paragraph};
+use crate::cli::output::text_layout::{definitions, paragraph};
 use crate::cli::{Result, print};
 use crate::design::attempt::Attempt;
 use crate::design::{self, Brief};
+use crate::english;
 use crate::lab::Replay;
 use crate::tui::app::controllers;
 use crate::tui::design::text::{self, Report, Verdict};
@@ -32,7 +33,9 @@ pub struct Args {
 pub fn run(args: &Args, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitCode> {
     match args.name.as_deref().map(design::find).transpose()? {
         None if args.list => {
-            let row = |brief: &'static Brief| (&brief.name, capitalised(&text::titles(brief)[0]));
+            let row = |brief: &'static Brief| {
+                (&brief.name, english::capitalised(&text::titles(brief)[0]))
+            };
             print(definitions(0, &design::all().iter().map(row).collect::<Vec<_>>()))?;
         }
         Some(brief) if args.list => print(description(brief))?,
@@ -56,8 +59,9 @@ pub fn run(args: &Args, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitC
 }
 
 fn description(brief: &Brief) -> String {
-    let mut out =
-        paragraph(&capitalised(&text::titles(brief)[0])) + "\n" + &paragraph(&brief.description);
+    let mut out = paragraph(&english::capitalised(&text::titles(brief)[0]))
+        + "\n"
+        + &paragraph(&brief.description);
     out +=
         &definitions(2, &brief.requirements.iter().map(|it| ("must", &it.0)).collect::<Vec<_>>());
     let _ = writeln!(out, "\nOptions, with a budget of {}. The costs are invented.", brief.budget);
@@ -73,7 +77,7 @@ fn description(brief: &Brief) -> String {
 fn result(attempt: &Attempt) -> String {
     let (evaluation, report) = (&attempt.evaluation, Report::of(attempt));
     let brief = evaluation.brief;
-    let mut out = paragraph(&capitalised(&text::titles(brief)[0]));
+    let mut out = paragraph(&english::capitalised(&text::titles(brief)[0]));
     out += &paragraph(&format!("Design: {}", brief.settings(&evaluation.design).join(" ")));
     let (cost, budget) = (evaluation.cost(), brief.budget);
     let _ = writeln!(out, "Cost: {cost} of a budget of {budget}. The costs are invented.\n");

@@ -2,9 +2,10 @@
 
 use std::process::ExitCode;
 
-use crate::cli::output::text_layout::{WIDTH, count, format_thousands, paragraph, wrap_hanging};
+use crate::cli::output::text_layout::{WIDTH, paragraph, wrap_hanging};
 use crate::cli::run_within_event_limit::require_fit;
 use crate::cli::{Result, print, print_json_line, resolve_run_argument};
+use crate::english;
 use crate::experiments;
 use crate::experiments::harness::parameter::parameter_title;
 use crate::experiments::harness::table::in_columns;
@@ -81,7 +82,10 @@ fn as_text(title: &str, outcome: &Outcome) -> String {
     let mut text = wrap_hanging(&format!("{experiment}: "), title);
     let parameters = parameters.to_string();
     let comma = if parameters.is_empty() { "" } else { ", " };
-    text += &paragraph(&format!("{parameters}{comma}{}, seed {seed}", count(*trials, "trial")));
+    text += &paragraph(&format!(
+        "{parameters}{comma}{}, seed {seed}",
+        english::count(*trials, "trial")
+    ));
     text += &tables(rows);
     if let Some(published) = published {
         text = format!("{text}\n{}", wrap_hanging("published: ", published.source));
@@ -111,10 +115,10 @@ fn standard_term(name: &str) -> Option<&'static str> {
 /// Formats a table cell, with thousands separators if it is a number: `1,234.6`.
 fn with_separators(cell: &Cell) -> String {
     match *cell {
-        Cell::Whole(number) => format_thousands(number),
+        Cell::Whole(number) => english::thousands(number),
         Cell::Number(number) if number >= 10.0 && number.is_finite() => {
             let tenths = libm::round(number * 10.0) as u64;
-            format!("{}.{}", format_thousands(tenths / 10), tenths % 10)
+            format!("{}.{}", english::thousands(tenths / 10), tenths % 10)
         }
         _ => cell.to_string(),
     }

@@ -11,8 +11,9 @@ use super::present;
 use crate::cli::homework_import::{self, Submission};
 use crate::cli::output::control_characters::single_line;
 use crate::cli::output::progress_line::set_task;
-use crate::cli::output::text_layout::{WIDTH, join_with_and, wrap_hanging};
+use crate::cli::output::text_layout::{WIDTH, wrap_hanging};
 use crate::cli::{NOT_AS_EXPECTED, Result, print, print_error};
+use crate::english;
 use crate::lab::parse::name_lookup;
 use crate::lab::parse::translate_ron_errors::one_of;
 use crate::lab::replay::{ReplayError, token};
@@ -221,7 +222,7 @@ impl<'a> Row<'a> {
         let broke: Vec<&str> =
             marked.broke.iter().map(|id| display_names::for_property(id).guarantee).collect();
         if !broke.is_empty() {
-            row.sentences.push(format!("It violates {}.", join_with_and(&broke, "and")));
+            row.sentences.push(format!("It violates {}.", english::list(&broke, "and")));
         }
         Row { exercise, marked: Some(marked), ..row }
     }

@@ -5,8 +5,9 @@ use std::process::ExitCode;
 
 use serde_json::json;
 
-use crate::cli::output::text_layout::{capitalised, definitions, paragraph, wrap_long_lines};
+use crate::cli::output::text_layout::{definitions, paragraph, wrap_long_lines};
 use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
+use crate::english;
 use crate::experiments::Trials;
 use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
 
@@ -62,7 +63,8 @@ fn claims(proved: &[Proved]) -> String {
         let _ = writeln!(text, "\n{heading}");
         for one in proved.iter().filter(|one| one.claim == claim) {
             let doubt = if one.holds { "" } else { "NOT CONFIRMED: " };
-            let (by, of, evidence) = (one.by.title(), one.of.title(), capitalised(&one.evidence));
+            let (by, of, evidence) =
+                (one.by.title(), one.of.title(), english::capitalised(&one.evidence));
             let _ = writeln!(text, "  {doubt}{by} {} {of}", claim.words());
             text += &wrap_long_lines(&format!("    {}\n    {evidence}.", one.says), 0);
         }

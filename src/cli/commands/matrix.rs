@@ -8,8 +8,9 @@ use serde_json::json;
 
 use super::tolerance;
 use crate::cli::output::progress_line::set_task;
-use crate::cli::output::text_layout::{count, paragraph, wrap_long_lines};
+use crate::cli::output::text_layout::{paragraph, wrap_long_lines};
 use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
+use crate::english;
 use crate::experiments::Trials;
 use crate::experiments::matrix::format_results::{CellResult, in_words};
 use crate::experiments::matrix::{Cell, ExpectedOutcome, cells, compute};
@@ -140,10 +141,14 @@ fn outcome_symbol(lines: &[&CellResult]) -> &'static str {
 }
 
 fn total(scenarios: usize, seeds: u64, unexpected: usize) -> String {
-    let seeds = if seeds == 0 { String::new() } else { format!(", {} each", count(seeds, "seed")) };
+    let seeds = if seeds == 0 {
+        String::new()
+    } else {
+        format!(", {} each", english::count(seeds, "seed"))
+    };
     let result = match unexpected {
         0 => "all as expected".to_owned(),
-        some => count(some as u64, "unexpected result"),
+        some => english::count(some, "unexpected result"),
     };
-    format!("{}{seeds}: {result}", count(scenarios as u64, "scenario"))
+    format!("{}{seeds}: {result}", english::count(scenarios, "scenario"))
 }

@@ -6,8 +6,9 @@ use std::process::ExitCode;
 
 use crate::cli::launch_tui::{self, DisplayOptions};
 use crate::cli::output::oncall_json;
-use crate::cli::output::text_layout::{capitalised, definitions, paragraph};
+use crate::cli::output::text_layout::{definitions, paragraph};
 use crate::cli::{Result, print, print_json_line};
+use crate::english;
 use crate::lab::Replay;
 use crate::lessons;
 use crate::oncall::case::dealer::Dealer;
@@ -62,7 +63,7 @@ pub fn run(args: &Args, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitC
 
 fn answer(debrief: &Debrief, report: &Report, token: &str) -> String {
     let seen = &debrief.telemetry;
-    let mut out = paragraph(&capitalised(&text::titles(report.number, false)[0]));
+    let mut out = paragraph(&english::capitalised(&text::titles(report.number, false)[0]));
     out += &paragraph(&format!("The page: {}.", text::alerts(seen.system, &seen.page)));
     let _ = writeln!(out, "\n{}", paragraph(&report.summary()));
     let chain =
@@ -80,8 +81,8 @@ fn answer(debrief: &Debrief, report: &Report, token: &str) -> String {
     }
     out += "\nThe recommended response\n";
     let advice = report.recommendation.iter();
-    let advice =
-        advice.map(|it| (it.purpose, format!("{}. {}", capitalised(&it.action), it.reason)));
+    let advice = advice
+        .map(|it| (it.purpose, format!("{}. {}", english::capitalised(&it.action), it.reason)));
     out += &definitions(2, &advice.collect::<Vec<_>>());
     let _ = write!(out, "\n{}", paragraph(&format!("Reruns, {}", report.measure[0])));
     let actions = report

@@ -6,12 +6,13 @@ use std::time::UNIX_EPOCH;
 
 use crate::cli::files;
 use crate::cli::files::ReadResult as Read;
-use crate::cli::output::text_layout::{count, paragraph, wrap_hanging, wrap_long_lines};
+use crate::cli::output::text_layout::{paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::resolve_run_argument::{is_file, require_kind};
 use crate::cli::run_within_event_limit::{require_fit, require_incident_fit, require_talk_fit};
 use crate::cli::{
     CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, launch_tui, print, print_error,
 };
+use crate::english;
 use crate::incidents;
 use crate::lab::parse::source_map::locate_field;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
@@ -265,7 +266,7 @@ fn passes_with_former_scenarios(file: &str, seed: u64) -> bool {
 fn check(wanted: &str) -> Result<ExitCode> {
     let (name, talk) = talk(wanted)?;
     let (shown, surprises) = talk_rehearsal::rehearsal(&talk, 1);
-    let (beats, takes) = (count(talk.beats.len() as u64, "step"), minutes(talk.takes()));
+    let (beats, takes) = (english::count(talk.beats.len(), "step"), minutes(talk.takes()));
     print(format_args!("{}{beats}, {takes} minutes\n\n", paragraph(&talk.title)))?;
     let mut begins = Span::ZERO;
     for (beat, k) in talk.beats.iter().zip(0..) {
@@ -282,7 +283,7 @@ fn check(wanted: &str) -> Result<ExitCode> {
     if problems.is_empty() {
         let rest = match surprises.len() as u64 {
             0 => String::new(),
-            warnings => format!(", apart from {}", count(warnings, "warning")),
+            warnings => format!(", apart from {}", english::count(warnings, "warning")),
         };
         print(format_args!("\n{name}: no problems found{rest}\n"))?;
         return Ok(ExitCode::SUCCESS);

@@ -6,11 +6,10 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use crate::cli::output::text_layout::{
-    capitalised, definitions, paragraph, wrap_hanging, wrap_long_lines,
-};
+use crate::cli::output::text_layout::{definitions, paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::output::tolerance_table;
 use crate::cli::{Result, print, print_json_line};
+use crate::english;
 use crate::experiments::matrix::cells;
 use crate::lab::parse::{name_lookup, source_map};
 use crate::lab::scenario::Expectation;
@@ -281,7 +280,7 @@ fn service_defaults() -> String {
 fn message_title(kind: &'static MessageKind) -> String {
     let [one, other] =
         [0, 1].map(|value| message_label::word(&MessageSummary::new(kind, [value; 4]), None));
-    capitalised(if one == other { &one } else { kind.name })
+    english::capitalised(if one == other { &one } else { kind.name })
 }
 
 const fn message_class_name(class: MessageClass) -> &'static str {

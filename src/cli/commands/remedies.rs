@@ -5,8 +5,9 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use crate::cli::output::text_layout::{count, format_thousands, paragraph, wrap_hanging};
+use crate::cli::output::text_layout::{paragraph, wrap_hanging};
 use crate::cli::{Result, print, print_json_line, resolve_run_argument};
+use crate::english;
 use crate::experiments::Trials;
 use crate::experiments::mechanism_effects::{
     Comparison, Difference, MechanismRow, Metric, Played, Runs, Trend,
@@ -48,7 +49,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
             "protocol": protocol.name, "seed": seed, "seeds": seeds, "mechanisms": results.json(),
         }))?;
     } else {
-        let (name, seeds) = (protocol.display_name(), count(args.seeds, "seed"));
+        let (name, seeds) = (protocol.display_name(), english::count(args.seeds, "seed"));
         let title = format!("Effect of each mechanism on {name}, {seeds} per failure class\n");
         print(title + &results.text())?;
     }
@@ -161,8 +162,8 @@ fn cell(difference: &Difference) -> String {
         Trend::Better | Trend::Worse => {
             format!(
                 "{} → {}",
-                format_thousands(difference.without),
-                format_thousands(difference.with)
+                english::thousands(difference.without),
+                english::thousands(difference.with)
             )
         }
         Trend::Inconclusive => "?".to_owned(),

@@ -7,10 +7,11 @@ use std::process::ExitCode;
 use serde_json::json;
 use unicode_width::UnicodeWidthStr;
 
-use crate::cli::output::text_layout::{join_with_and, paragraph, wrap_hanging};
+use crate::cli::output::text_layout::{paragraph, wrap_hanging};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::run_within_event_limit::require_fit;
 use crate::cli::{CliError, Result, idle_lines, print, print_json_line, resolve_run_argument};
+use crate::english;
 use crate::experiments::Trials;
 use crate::experiments::parameter_sweep::{Point, Sweep, SweepResults};
 use crate::oracles::display_names;
@@ -132,7 +133,7 @@ fn safe_values(points: &[Point]) -> String {
     match &stretches.collect::<Vec<_>>()[..] {
         [] => "Every value violated a guarantee in at least one run.".to_owned(),
         stretches => {
-            format!("No run violated a guarantee with {}.", join_with_and(stretches, "or"))
+            format!("No run violated a guarantee with {}.", english::list(stretches, "or"))
         }
     }
 }

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::ControlFlow;
 
-use crate::cli::output::text_layout::{format_thousands, wrap_hanging};
+use crate::cli::output::text_layout::wrap_hanging;
 use crate::cli::protective_defaults::Loss;
+use crate::english;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::{Session, Trial};
@@ -65,8 +66,7 @@ impl Place {
 
     fn deed(&self, guard: Guard, count: u64) -> String {
         let (caller, callee) = (self.caller.as_deref().unwrap_or_default(), &self.callee);
-        let calls =
-            format!("{} call{}", format_thousands(count), if count == 1 { "" } else { "s" });
+        let calls = english::count(count, "call");
         match guard {
             Guard::Breaker if count == 0 => {
                 format!("{caller} avoids an instance of {callee} that keeps failing")

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::{Acts, Defence, OTHER_SEEDS, Saviour, Switch, Worse};
-use crate::cli::output::text_layout::{format_thousands, wrap_hanging};
+use crate::cli::output::text_layout::wrap_hanging;
+use crate::english;
 use crate::lab::text::fault_descriptions::names;
 use crate::mechanisms::setting_title;
 use crate::oracles::client_harm::Harm;
@@ -117,18 +118,18 @@ fn describe_acts(switch: Switch, acts: &Acts) -> Option<String> {
         (1, _) => format!("{by} {verb} 1 {noun} {rest}, at {seconds:.1} s"),
         _ => format!(
             "{by} {verb} {} {noun}s {rest}, from {seconds:.1} s on",
-            format_thousands(count)
+            english::thousands(count)
         ),
     })
 }
 
 fn requests(harm: Harm, count: u64, other: u64) -> String {
     let kind = if harm == Harm::Slow { "slow" } else { "failed" };
-    let plural = if count == 1 { "" } else { "s" };
+    let requests = english::noun(count, "request");
     format!(
-        "has {} {kind} request{plural} instead of {}",
-        format_thousands(count),
-        format_thousands(other)
+        "has {} {kind} {requests} instead of {}",
+        english::thousands(count),
+        english::thousands(other)
     )
 }
 

@@ -4,6 +4,7 @@ use super::SubmissionList;
 use super::extract_replay_tokens::TOKEN_MARK;
 use super::split_rows::Row;
 use super::spreadsheet_header_words::classify_heading;
+use crate::english;
 
 /// Returns the row of the heading `wanted`, and the index of its column. A number is a
 /// position, unless only a heading can be meant.
@@ -29,7 +30,7 @@ pub(super) fn describe(columns: impl IntoIterator<Item = usize>, header: Option<
         Some(heading) => format!("column {} ({})", column + 1, heading.replace(TOKEN_MARK, "…")),
     };
     let names: Vec<String> = columns.into_iter().map(name).collect();
-    if names.is_empty() { "no column".to_owned() } else { names.join(" and ") }
+    if names.is_empty() { "no column".to_owned() } else { english::list(names, "and") }
 }
 
 /// Discards the tokens outside the chosen column, and examples in a heading or in a question that

@@ -4,10 +4,11 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 
-use super::text_layout::{count, paragraph, wrap_hanging};
+use super::text_layout::{paragraph, wrap_hanging};
 use unicode_width::UnicodeWidthStr;
 
 use super::text_layout::padded;
+use crate::english;
 use crate::experiments::studies::incident_what_ifs::UNFINISHED;
 use crate::experiments::{Outcome, Row};
 use crate::incidents::{Incident, IncidentRun, Statistic};
@@ -162,7 +163,7 @@ impl Json {
 /// Formats the results of an incident's what-if experiment as a table, with the same labels and
 /// units as the incident's replay screen.
 pub fn experiment(incident: &'static Incident, outcome: &Outcome) -> String {
-    let trials = count(outcome.trials, "seed");
+    let trials = english::count(outcome.trials, "seed");
     let has_range = incident.figures.iter().any(|(_, figure)| figure.range.is_some());
     let range = if has_range { ", with the range in brackets" } else { "" };
     let mut text = paragraph(&format!(

@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 
 use super::service_metrics::service_level_tables::objective_name;
 use super::service_metrics::service_levels_json;
-use super::text_layout::{count, definitions, paragraph, table, wrap_hanging};
+use super::text_layout::{definitions, paragraph, table, wrap_hanging};
 use crate::cli::run_seeds::SeedResult;
+use crate::english;
 use crate::lab::service_levels::{ObjectiveResult, REQUESTS_MIN, Status};
 use crate::lab::text::service_levels::{measured, target};
 use crate::oracles::display_names;
@@ -121,15 +122,15 @@ impl Summary<'_> {
         let counts = [(self.results[0].slo.len(), "SLO"), (self.expectations.len(), "expectation")];
         let counts = counts.iter().filter(|(number, _)| *number > 0);
         let checks: Vec<String> =
-            counts.map(|(number, noun)| count(*number as u64, noun)).collect();
-        let (name, checks) = (self.name, checks.join(" and "));
+            counts.map(|(number, noun)| english::count(*number, noun)).collect();
+        let (name, checks) = (self.name, english::list(checks, "and"));
         match self.seeds(|it| !it.is_met()).len() {
             _ if checks.is_empty() => {
                 paragraph(&format!("{name}, {range}: there is no SLO or expectation to judge."))
             }
             0 => wrap_hanging("MET  ", &format!("{name}, {range}: every run met {checks}.")),
             unmet => {
-                let runs = count(total, "run");
+                let runs = english::count(total, "run");
                 wrap_hanging("NOT MET  ", &format!("{name}, {range}: {unmet} of {runs} failed."))
             }
         }
@@ -140,7 +141,7 @@ impl Summary<'_> {
     fn format_seed_share(&self, seeds: &[u64]) -> String {
         let mut listed: Vec<String> = seeds.iter().take(LISTED_MAX).map(u64::to_string).collect();
         listed.extend((seeds.len() > LISTED_MAX).then(|| "…".to_owned()));
-        let (noun, total) = (if seeds.len() == 1 { "seed" } else { "seeds" }, self.results.len());
+        let (noun, total) = (english::noun(seeds.len(), "seed"), self.results.len());
         format!("{} of {total} ({noun} {})", seeds.len(), listed.join(", "))
     }
 

@@ -11,7 +11,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::control_characters::single_line;
-use super::text_layout::{count, format_thousands};
+use crate::english;
 use crate::experiments::harness::trials::job_counts;
 
 /// How long a command must run before the progress line appears.
@@ -74,7 +74,8 @@ impl Line {
 
 /// Describes the current task and the numbers of parallel runs.
 fn status(task: &str, (done, queued): (u64, u64)) -> String {
-    let runs = format!("{} done, {} queued", count(done, "run"), format_thousands(queued));
+    let runs =
+        format!("{} done, {} queued", english::count(done, "run"), english::thousands(queued));
     single_line(&match (task, done + queued) {
         ("", 0) => "Working".to_owned(),
         ("", _) => runs,

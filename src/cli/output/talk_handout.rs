@@ -3,7 +3,7 @@
 //! Every text that comes from a file goes through `escape`.
 
 use super::markdown::{escape, table};
-use super::text_layout::{capitalised, count};
+use crate::english;
 use crate::incidents::{Class, Incident};
 use crate::lessons::glossary;
 use crate::sim::collections::Sort;
@@ -104,7 +104,7 @@ impl Handout<'_> {
             let mut answers: Vec<_> = ('A'..).zip(&question.answers).collect();
             answers.order_by_key(|(_, answer)| answer.misconception().is_some());
             let answers = answers.into_iter().map(|(letter, answer)| {
-                let (text, why) = (escape(answer.text()), sentence(answer.why()));
+                let (text, why) = (escape(answer.text()), markdown_sentence(answer.why()));
                 match answer.misconception() {
                     None => format!("**Correct: {letter}** ({text}). {why}"),
                     Some(_) => format!("Not {letter} ({text}). {why}"),
@@ -161,7 +161,7 @@ impl Handout<'_> {
              counts as a fault. Then press `s` and submit the replay token.",
             escape(&homework.task),
             self.name,
-            count(homework.faults.into(), "fault")
+            english::count(homework.faults, "fault")
         );
         vec![format!("{level} Homework"), task]
     }
@@ -323,12 +323,6 @@ fn bullets(items: impl Iterator<Item = String>) -> String {
     items.map(|item| format!("- {}", item.trim_end())).collect::<Vec<_>>().join("\n")
 }
 
-/// Formats a clause as a sentence. A first word such as `n1` or `api.db` keeps its case.
-fn sentence(clause: &str) -> String {
-    let clause = clause.trim();
-    let first = clause.split(' ').next().unwrap_or_default().trim_end_matches([',', ':']);
-    let is_word = first.chars().all(char::is_lowercase);
-    let text = if is_word { capitalised(clause) } else { clause.to_owned() };
-    let stop = if text.is_empty() || text.ends_with(['.', '?', '!', '。']) { "" } else { "." };
-    escape(&text) + stop
+fn markdown_sentence(clause: &str) -> String {
+    escape(&english::sentence(clause.trim()))
 }

@@ -1,12 +1,10 @@
-//! Text layout for command output: wrapping, columns and numbers.
+//! Text layout for command output: wrapping, columns and percentages.
 
 use std::fmt::Write;
 
 use unicode_width::UnicodeWidthStr;
 
-pub(crate) use crate::lab::text::typography::capitalised;
 use crate::lab::text::typography::is_unit;
-pub(crate) use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::tui::widgets::paragraphs::wrap_pieces;
 use crate::tui::widgets::split_long_words::fragments;
 pub(crate) use crate::tui::widgets::styled_row::padded;
@@ -108,11 +106,6 @@ pub fn table(columns: &[Vec<String>]) -> String {
         tables.push(text);
     }
     tables.join("\n")
-}
-
-/// Formats a number with a noun that has a regular plural: `1 seed`, `2 seeds`.
-pub fn count(number: u64, noun: &str) -> String {
-    format!("{} {noun}{}", format_thousands(number), if number == 1 { "" } else { "s" })
 }
 
 /// Returns `part` as a rounded percentage of `whole`. Never rounds up to 100.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::collect_run_data::{Measured, Request};
 use crate::causes::counterfactual::rerun::GRACE;
-use crate::cli::output::text_layout::{capitalised, count, format_thousands};
+use crate::english;
 use crate::lab::session::read_checker::BadRead;
 use crate::lab::session::request_log::Status;
 use crate::oracles::display_names::{Category, FailureClass, PropertyNames};
@@ -274,7 +274,7 @@ impl<'a> Impact<'a> {
     /// Names the anomaly: `lost writes`, `split-brain`.
     pub fn title(&self) -> String {
         match self.noun() {
-            Some(noun) => format!("{noun}{}", if self.count == 1 { "" } else { "s" }),
+            Some(noun) => english::noun(self.count, noun),
             None if self.first.grade == Severity::Failure && self.unit.is_safety() => {
                 "inconsistent reads".to_owned()
             }
@@ -285,20 +285,22 @@ impl<'a> Impact<'a> {
     /// Describes the impact in a sentence without a full stop, such as `3 requests failed`. With
     /// `total`, writes `3 of 50 requests failed`.
     pub fn sentence(&self, total: Option<u64>) -> String {
-        let were = if self.count == 1 { "was" } else { "were" };
+        let were = english::agree(self.count, "was", "were");
         let share = |noun: &str| match total {
-            Some(total) => format!("{} of {}", format_thousands(self.count), count(total, noun)),
-            None => count(self.count, noun),
+            Some(total) => {
+                format!("{} of {}", english::thousands(self.count), english::count(total, noun))
+            }
+            None => english::count(self.count, noun),
         };
         match self.unit {
             ImpactUnit::LostWrite => {
-                format!("{} {were} lost", count(self.count, "acknowledged write"))
+                format!("{} {were} lost", english::count(self.count, "acknowledged write"))
             }
             ImpactUnit::WrongRead => {
-                format!("{} returned a wrong value", count(self.count, "read"))
+                format!("{} returned a wrong value", english::count(self.count, "read"))
             }
             ImpactUnit::StaleRead => {
-                format!("{} returned a stale value", count(self.count, "read"))
+                format!("{} returned a stale value", english::count(self.count, "read"))
             }
             ImpactUnit::StaleResponse => format!("{} {were} stale", share("response")),
             ImpactUnit::FailedRequest => match self.timed_out {
@@ -312,7 +314,7 @@ impl<'a> Impact<'a> {
             ImpactUnit::PartialResponse => format!("{} {were} incomplete", share("response")),
             ImpactUnit::SlowRequest => format!("{} {were} slow", share("request")),
             ImpactUnit::OverdueRequest => format!("{} {were} overdue at the end", share("request")),
-            ImpactUnit::SafetyViolation | ImpactUnit::Stall => capitalised(&self.title()),
+            ImpactUnit::SafetyViolation | ImpactUnit::Stall => english::capitalised(&self.title()),
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::collect_run_data::{ActivePeriod, Measured};
-use crate::cli::output::text_layout::{count, join_with_and};
+use crate::english;
 use crate::faults;
 use crate::faults::classes::configuration::CONFIGURATION;
 use crate::faults::classes::{crash_recovery, crash_stop, overload, partition};
@@ -99,8 +99,8 @@ impl<'a> Injected<'a> {
         }
         Some(match nodes.len() {
             1 => self.leader().unwrap_or_else(|| nodes[0].to_string()),
-            ..=LISTED_MAX => join_with_and(nodes, "and"),
-            many => count(many as u64, if names.is_empty() { "node" } else { "instance" }),
+            ..=LISTED_MAX => english::list(nodes, "and"),
+            many => english::count(many, if names.is_empty() { "node" } else { "instance" }),
         })
     }
 

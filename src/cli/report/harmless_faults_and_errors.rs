@@ -10,7 +10,7 @@ use super::group_violations::ViolationGroup;
 use super::incident_section::{ReportContext, limiting_mechanisms};
 use crate::causes::counterfactual::pin_fault_targets;
 use crate::causes::{Chain, pinned, spared};
-use crate::cli::output::text_layout::{count, join_with_and};
+use crate::english;
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::fault_descriptions::asked_for;
 use crate::oracles::errors::{false_alarm, gray_failure, two_leaders};
@@ -81,7 +81,7 @@ impl ReportContext<'_> {
         if !self.run.violations.is_empty() {
             let fewer = spared(self.session, self.session.journal(), fault.id()) as u64;
             if fewer > 0 {
-                let fewer = count(fewer, "fewer failure");
+                let fewer = english::count(fewer, "fewer failure");
                 return Note::new("contributed", format!("{text}; a rerun without it has {fewer}"));
             }
         }
@@ -102,7 +102,7 @@ impl ReportContext<'_> {
             // The analysis clears a fault that is needed with this seed alone.
             let violations = self.absent_without(fault.id(), Finding::is_safety);
             if !violations.is_empty() {
-                let violations = join_with_and(&violations, "or");
+                let violations = english::list(&violations, "or");
                 let text =
                     format!("{text}; with this seed, a rerun without it has no {violations}");
                 return Note::new("contributed", text);
@@ -112,7 +112,7 @@ impl ReportContext<'_> {
             if errors.is_empty() {
                 return Note::new("not a cause", text);
             }
-            let errors = join_with_and(&errors, "or");
+            let errors = english::list(&errors, "or");
             return Note::new(
                 "error only",
                 format!("{text}; a rerun without it reports no {errors}"),
@@ -214,7 +214,7 @@ impl ReportContext<'_> {
             let (nodes, longest) = self.health_disagreement(property, cell)?;
             let (who, each) = match nodes.len() {
                 1 => (nodes[0].to_string(), ""),
-                ..=NAMED_MAX => (join_with_and(&nodes, "and"), "up to "),
+                ..=NAMED_MAX => (english::list(&nodes, "and"), "up to "),
                 many => (format!("{many} nodes"), "up to "),
             };
             let (what, checks) = match cell {

@@ -12,7 +12,8 @@ use super::{IncidentSection, Note, Stage, TimelineEntry};
 use crate::causes;
 use crate::causes::{Chain, Confirmed};
 use crate::cli::explain_run::ExplainedChain;
-use crate::cli::output::text_layout::{capitalised, join_with_and, percent};
+use crate::cli::output::text_layout::percent;
+use crate::english;
 use crate::lab::Session;
 use crate::lab::scenario::build_simulation::judged;
 use crate::lab::text::{statements, values::ValueNames};
@@ -107,7 +108,7 @@ impl ReportContext<'_> {
         let named = incident.impacts.iter().find(is_specific).unwrap_or(incident.worst());
         let category = incident.worst().names().category().title();
         let title = format!("{} ({category}: {})", title(incident, named), guarantees.join(", "));
-        IncidentSection { title: capitalised(&title), steps, notes, fixes: Vec::new() }
+        IncidentSection { title: english::capitalised(&title), steps, notes, fixes: Vec::new() }
     }
 
     /// Returns a note saying that no client observed the violation. Returns `None` if that is not
@@ -260,5 +261,5 @@ fn title(incident: &ViolationGroup, impact: &Impact) -> String {
 pub fn limiting_mechanisms(chains: &[&Chain]) -> Option<String> {
     let names: BTreeSet<&str> =
         chains.iter().flat_map(|chain| chain.limiting_mechanisms()).collect();
-    (!names.is_empty()).then(|| join_with_and(&Vec::from_iter(names), "and"))
+    (!names.is_empty()).then(|| english::list(&Vec::from_iter(names), "and"))
 }

@@ -29,8 +29,8 @@ use short_form::ShortForm;
 use suggest_fixes::FixSelector;
 
 use super::explain_run::ExplainedChain;
-use super::output::text_layout::count;
 use crate::causes::{Brief, Chain, Remedies, Stage, explain_pending_request};
+use crate::english;
 use crate::lab::assessment::{Assessment, Grade};
 use crate::lab::replay::Digest;
 use crate::lab::scenario::Expectation;
@@ -224,9 +224,17 @@ fn heading(Source { name, session, .. }: &Source) -> String {
     let nodes = u64::from(scenario.nodes);
     let system = match scenario.services() {
         Some(services) => {
-            format!("{}, {}", count(services as u64, "service"), count(nodes, "instance"))
+            format!(
+                "{}, {}",
+                english::count(services, "service"),
+                english::count(nodes, "instance")
+            )
         }
-        None => format!("{}, {}", scenario.protocol.entry().display_name(), count(nodes, "node")),
+        None => format!(
+            "{}, {}",
+            scenario.protocol.entry().display_name(),
+            english::count(nodes, "node")
+        ),
     };
     let (seed, seconds) = (session.seed(), (session.clock().0 / 1_000) as f64 / 1e3);
     format!("{name}: {system}, seed {seed}, {seconds} s, digest {}", Digest(session.digest()))

@@ -9,7 +9,8 @@ use super::service_summary::Services;
 use super::summary_line::grade_word;
 use super::{Expectations, Fix, IncidentSection, Report, Requests, Stage, TimelineEntry};
 use crate::cli::output::service_metrics::{levels_chart, service_level_tables};
-use crate::cli::output::text_layout::{WIDTH, format_thousands, paragraph, wrap_hanging};
+use crate::cli::output::text_layout::{WIDTH, paragraph, wrap_hanging};
+use crate::english;
 use crate::lab::assessment::Grade;
 use crate::oracles::finding::format_over_bound;
 
@@ -167,12 +168,12 @@ impl Display for Requests {
             return writeln!(f, "requests  none");
         }
         let partial = if partial > 0 {
-            format!(" ({} partial)", format_thousands(partial))
+            format!(" ({} partial)", english::thousands(partial))
         } else {
             String::new()
         };
         let correct = counts.served() - counts.declined - counts.wrong();
-        let mut totals = vec![format!("{} ok{partial}", format_thousands(correct.into()))];
+        let mut totals = vec![format!("{} ok{partial}", english::thousands(correct.into()))];
         let others = [
             (counts.wrong().into(), "wrong"),
             (counts.declined.into(), "declined as specified"),
@@ -182,7 +183,8 @@ impl Display for Requests {
             (in_flight as u64, "in flight"),
         ];
         let others = others.iter().filter(|(number, _)| *number > 0);
-        totals.extend(others.map(|(number, what)| format!("{} {what}", format_thousands(*number))));
+        totals
+            .extend(others.map(|(number, what)| format!("{} {what}", english::thousands(*number))));
         if counts.failed() == 0 {
             totals.insert(1, "0 failed".to_owned());
         }

@@ -3,7 +3,8 @@
 //! Totals over the whole run would understate a short fault, and hide a rare kind of request.
 
 use super::count_impact::ImpactUnit;
-use crate::cli::output::text_layout::{capitalised, count, format_thousands, percent};
+use crate::cli::output::text_layout::percent;
+use crate::english;
 use crate::lab::assessment::Grade;
 use crate::lab::service_levels::{
     GroupServiceLevel, ObjectiveResult, Recovery, RequestGroup, ServiceLevels, Stats, Status,
@@ -62,7 +63,10 @@ impl Services {
                 format!("The p99 age of messages in {name} rose from {from} to {to}")
             }
             None => {
-                format!("The queue {name} dropped {}", count(queue.dead_letters.into(), "message"))
+                format!(
+                    "The queue {name} dropped {}",
+                    english::count(queue.dead_letters, "message")
+                )
             }
         })
     }
@@ -142,13 +146,15 @@ impl Services {
             _ => return Vec::new(),
         };
         let level = self.worst_affected(scope);
-        let (bad, all) =
-            (format_thousands(scope.count(level)), format_thousands((scope.stats)(level).requests));
+        let (bad, all) = (
+            english::thousands(scope.count(level)),
+            english::thousands((scope.stats)(level).requests),
+        );
         let (requests, period, share) =
             (text::group_name(level), scope.period, scope.percent(level));
         vec![
             format!("{bad} of {all} {requests} {verb}{period} ({share})"),
-            capitalised(&format!("{share} of {requests} {verb}{period}")),
+            english::capitalised(&format!("{share} of {requests} {verb}{period}")),
         ]
     }
 
@@ -212,7 +218,7 @@ impl Services {
                 ))
             }
             late @ Recovery::AfterFault(time) if time >= Span::secs(1) => {
-                Some(format!("{}.", capitalised(&text::recovery(late))))
+                Some(english::sentence(&text::recovery(late)))
             }
             _ => None,
         };
@@ -223,7 +229,7 @@ impl Services {
         let unmet: Vec<String> =
             self.slo.iter().filter(|it| !it.is_met()).map(text::describe_objective).collect();
         (!unmet.is_empty()).then(|| {
-            let total = count(self.slo.len() as u64, "SLO");
+            let total = english::count(self.slo.len(), "SLO");
             format!("{} of {total} not met: {}.", unmet.len(), first_few(unmet))
         })
     }

@@ -6,7 +6,8 @@ use super::{Note, Report};
 use crate::causes::Confirmed;
 use crate::causes::{Brief, Line, Stage};
 use crate::cli::explain_run::ExplainedChain;
-use crate::cli::output::text_layout::{join_with_and, wrap_hanging};
+use crate::cli::output::text_layout::wrap_hanging;
+use crate::english;
 use crate::lab::Change;
 
 /// The width of the labels, such as `partial fix`.
@@ -43,7 +44,7 @@ impl ReportContext<'_> {
         let brief = explained.map(|it| &it.brief).or(pending)?;
         let lines = brief.lines.clone();
         let also = |incident: &ViolationGroup| {
-            let cause = join_with_and(&Vec::from_iter(incident.main_faults()), "and");
+            let cause = english::list(&Vec::from_iter(incident.main_faults()), "and");
             let cause = if incident.is_confirmed() { format!(" ({cause})") } else { String::new() };
             format!("{}{cause}", incident.worst().sentence(None))
         };

@@ -9,13 +9,13 @@ use super::format_times_and_ids::reformat_times_and_ids;
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
 use crate::causes::counterfactual::broken_rule;
-use crate::cli::output::text_layout::{WIDTH, count, format_thousands, percent};
+use crate::cli::output::text_layout::{WIDTH, percent};
+use crate::english;
 use crate::lab::Names;
 use crate::lab::assessment::Grade;
 use crate::lab::assessment::{Assessment, Unobserved};
 use crate::lab::session::read_checker::BadRead;
 use crate::lab::session::request_log::Status;
-use crate::lab::text::typography::capitalised;
 use crate::oracles::finding::format_exact;
 use crate::oracles::{Severity, display_names};
 use crate::sim::{Instant, Outcome};
@@ -34,8 +34,8 @@ fn describe(unobserved: Unobserved) -> String {
     let twice = |number: u64, noun: &str, verb: &str| {
         format!(
             "{} {} {verb} more than once",
-            count(number, noun),
-            if number == 1 { "was" } else { "were" }
+            english::count(number, noun),
+            english::agree(number, "was", "were")
         )
     };
     let time = |at: Instant| reformat_times_and_ids(&at.to_string());
@@ -44,7 +44,7 @@ fn describe(unobserved: Unobserved) -> String {
         Unobserved::NoLeader(since) => format!("No leader from {} to the end", time(since)),
         Unobserved::NoQuorum(since) => format!("No quorum from {} to the end", time(since)),
         Unobserved::PastStall(property, from, to) => {
-            let name = capitalised(display_names::for_property(property).violation);
+            let name = english::capitalised(display_names::for_property(property).violation);
             format!("{name} from {} to {}", time(from), time(to))
         }
         Unobserved::RepeatedWrites(number) => twice(number, "write", "applied"),
@@ -88,8 +88,8 @@ impl ReportContext<'_> {
         }
         let unmet = match unmet {
             (0, 0) => String::new(),
-            (0, unjudged) => format!(" {} not judged.", count(unjudged as u64, "expectation")),
-            (unmet, _) => format!(" {} not met.", count(unmet as u64, "expectation")),
+            (0, unjudged) => format!(" {} not judged.", english::count(unjudged, "expectation")),
+            (unmet, _) => format!(" {} not met.", english::count(unmet, "expectation")),
         };
         self.longest_fitting_line(grade, &effects, &causes, &unmet)
     }
@@ -171,8 +171,8 @@ impl ReportContext<'_> {
     /// Describes how many requests were rejected or aborted, if any were.
     fn rejections(&self) -> Option<String> {
         let rejected = self.run.count(|request| request.status == Status::Rejected);
-        let were = if rejected == 1 { "was" } else { "were" };
-        (rejected > 0).then(|| format!("{} {were} rejected", count(rejected, "request")))
+        let were = english::agree(rejected, "was", "were");
+        (rejected > 0).then(|| format!("{} {were} rejected", english::count(rejected, "request")))
     }
 
     /// Returns alternative sentences that name the cause of the worst impact, longest first.
@@ -186,7 +186,7 @@ impl ReportContext<'_> {
         let blamed: BTreeSet<_> = incidents.iter().flat_map(|one| one.main_faults()).collect();
         let faults: Vec<_> = self.faults.iter().filter(|f| blamed.contains(&f.id())).collect();
         if let Some(rule) = broken_rule::of(self.session, worst.first) {
-            let others = (!faults.is_empty()).then(|| count(faults.len() as u64, "fault"));
+            let others = (!faults.is_empty()).then(|| english::count(faults.len(), "fault"));
             let whole = others.map(|it| format!("Cause: the rule {rule} is off + {it}"));
             return whole
                 .into_iter()
@@ -215,9 +215,9 @@ impl ReportContext<'_> {
                 classes.push(fault.class());
             }
         }
-        let number = count(faults.len() as u64, "fault");
+        let number = english::count(faults.len(), "fault");
         let by_class = match classes[..] {
-            [class] => count(faults.len() as u64, &format!("{class} fault")),
+            [class] => english::count(faults.len(), &format!("{class} fault")),
             _ => format!("{number} ({})", classes.join(", ")),
         };
         let causes = [named.join(" + "), by_class].into_iter();
@@ -272,16 +272,20 @@ impl ReportContext<'_> {
     fn without_violations(&self) -> (Vec<String>, Vec<String>) {
         let (run, harmed) = (self.run, self.harmed_count());
         let failed = count_unsuccessful(run);
-        let of_all =
-            |some| format!("{} of {}", format_thousands(some), count(run.total(), "request"));
+        let of_all = |some| {
+            format!("{} of {}", english::thousands(some), english::count(run.total(), "request"))
+        };
         let mut effects = match (failed, harmed) {
             _ if self.corrupt_count() > 0 => {
-                vec![format!("{} returned a wrong value", count(self.corrupt_count(), "read"))]
+                vec![format!(
+                    "{} returned a wrong value",
+                    english::count(self.corrupt_count(), "read")
+                )]
             }
             (0, 0) if self.lacks_requests() => vec!["No request was made".to_owned()],
             (0, 0) if run.requests.is_empty() => Vec::new(),
             (1.., _) if run.count(|request| request.status == Status::Rejected) == failed => {
-                let were = if failed == 1 { "was" } else { "were" };
+                let were = english::agree(failed, "was", "were");
                 vec![format!("{} {were} rejected or aborted", of_all(failed))]
             }
             (0, 0) => vec!["No request failed and no guarantee was violated".to_owned()],
@@ -317,10 +321,12 @@ impl ReportContext<'_> {
         };
         let causes = match (self.faults.len(), active.len()) {
             (0, _) => vec!["No fault was injected".to_owned()],
-            (all, 0) => vec![format!("{} injected, but not activated", count(all as u64, "fault"))],
+            (all, 0) => {
+                vec![format!("{} injected, but not activated", english::count(all, "fault"))]
+            }
             (_, number) => {
                 let named: Vec<String> = active.iter().map(|fault| fault.short_name()).collect();
-                let causes = [named.join(", "), count(number as u64, "fault")];
+                let causes = [named.join(", "), english::count(number, "fault")];
                 causes.map(|cause| format!("{verb}: {cause}")).to_vec()
             }
         };

@@ -1,8 +1,8 @@
 //! Parsing of the values for a parameter sweep: a list, or a range with an optional step.
 
+use crate::english;
 use crate::lab::parse::translate_ron_errors::Wording;
 use crate::sim::Span;
-use crate::sim::event_and_timer_text::format_thousands;
 
 /// Maximum number of steps in a range that has no explicit step.
 const DEFAULT_STEPS_MAX: i64 = 12;
@@ -89,7 +89,7 @@ pub fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wor
 }
 
 fn too_many_values_error(text: &str, values: u64) -> Wording {
-    let message = format!("`{text}` expands to {} values", format_thousands(values));
+    let message = format!("`{text}` expands to {} values", english::thousands(values));
     Wording::new(message, format!("at most {VALUES_MAX}"))
 }
 

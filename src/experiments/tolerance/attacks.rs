@@ -2,8 +2,9 @@
 
 use super::clusters::{Cluster, Service, ZONES};
 use super::{Strength, Verdict};
+use crate::english;
 use crate::faults::Class;
-use crate::oracles::finding::{format_count, format_exact};
+use crate::oracles::finding::format_exact;
 use crate::sim::Span;
 
 /// When every fault starts. By then each protocol has a leader, if it needs one.
@@ -80,7 +81,7 @@ pub(super) fn plan(cluster: &Cluster, class: &Class, strength: Strength) -> Plan
         let note = format!("One {noun} already exceeds the bound.");
         return Plan { attacks: standard(), exemption: None, note: Some(note) };
     }
-    let note = format!("At most {} of {nodes}.", format_count(bound, noun));
+    let note = format!("At most {} of {nodes}.", english::count(bound, noun));
     let attacks = attacks(cluster, class, &Targets::several(cluster, class, bound + 1));
     Plan { attacks, exemption: None, note: Some(note) }
 }

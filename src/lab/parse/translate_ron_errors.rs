@@ -2,9 +2,9 @@
 
 use ron::Error;
 
+use crate::english;
 use crate::protocols::mesh::renamed_fields;
 use crate::sim::Address;
-use crate::sim::event_and_timer_text::join_with_and;
 
 /// The "expected …" part of the error message for a value that should have been a string.
 pub(crate) const EXPECTED_STRING: &str = "text in quotes";
@@ -192,7 +192,7 @@ pub(crate) fn letters(name: &str) -> impl Iterator<Item = char> {
 /// Joins names for an error message, as in `` `a`, `b` or `c` ``.
 pub fn one_of(names: &[&str]) -> String {
     let quoted: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
-    if quoted.is_empty() { "nothing".into() } else { join_with_and(&quoted, "or") }
+    if quoted.is_empty() { "nothing".into() } else { english::list(&quoted, "or") }
 }
 
 /// Suggests the closest known name, if it is close enough to be a likely typo.

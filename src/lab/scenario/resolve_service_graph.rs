@@ -2,6 +2,7 @@
 
 use super::Scenario;
 use super::validate::Checked;
+use crate::english;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::parse;
 use crate::lab::parse::source_map::Step;
@@ -66,6 +67,11 @@ impl Names {
             |known: &str| known.strip_prefix(name).is_some_and(|rest| rest.starts_with('.'));
         let meant = self.iter().filter(|(_, known)| *known == name || is_copy(known));
         meant.map(|(who, _)| who).collect()
+    }
+
+    /// Turns a clause into a sentence. If it begins with one of these names, that keeps its case.
+    pub(crate) fn sentence(&self, clause: &str) -> String {
+        english::sentence_with_names(clause, |word| !self.find(word).is_empty())
     }
 
     /// Rewrites key reads in `text` as request type names, for example `read k2` as `checkout

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{
     Expectation, LatencySpec, PlannedFault, Scenario, resolve_service_graph, validate_topology,
 };
+use crate::english;
 use crate::faults::FaultSpec;
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step;
@@ -13,7 +14,6 @@ use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::lab::scenario::script;
 use crate::oracles::{ORACLES, Severity};
 use crate::protocols::{ProtocolSpec, TIMER_MIN};
-use crate::sim::event_and_timer_text::format_thousands;
 use crate::sim::{Span, SpanRange};
 use crate::workloads::health_monitor::MONITORS_MAX;
 use crate::workloads::{RegisterSpec, RetrySpec, WorkloadSpec};
@@ -62,9 +62,10 @@ pub(crate) fn check_scenario(scenario: &Scenario) -> Checked {
         && spec.parts.nodes() > NODES_MAX
     {
         let services = spec.parts.iter().filter(|(_, service)| service.calls.is_none());
-        let total = format_thousands(services.map(|(_, service)| u64::from(service.copies)).sum());
+        let total =
+            english::thousands(services.map(|(_, service)| u64::from(service.copies)).sum());
         let message = format!("the services have {total} instances in total");
-        let expected = format!("at most {}", format_thousands(u64::from(NODES_MAX)));
+        let expected = format!("at most {}", english::thousands(u64::from(NODES_MAX)));
         return Err(Problem::at(&[Field("protocol")], message, expected));
     }
     check_number(&[Field("nodes")], u64::from(scenario.nodes), 1, u64::from(NODES_MAX))?;

@@ -8,6 +8,7 @@ use super::command::asked_for;
 use super::outage_or_gray_failure;
 #[doc(hidden)]
 pub use crate::compat::types::lab_session_milestone::*;
+use crate::english;
 use crate::lab::Session;
 use crate::mechanisms;
 use crate::oracles::failures::latency_slo;
@@ -359,8 +360,8 @@ fn write_gray_transition(
 ) -> fmt::Result {
     let mut probes: Vec<&str> = monitors.iter().map(|(_, probe)| *probe).collect();
     probes.dedup();
-    let verb = if probes.len() == 1 { "reports" } else { "report" };
-    let probes = probes.join(" and ");
+    let verb = english::agree(probes.len(), "reports", "report");
+    let probes = english::list(probes, "and");
     match is {
         Cell::Gray => {
             let Users { bad, all } = users;

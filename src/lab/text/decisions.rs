@@ -3,15 +3,14 @@
 use std::cmp::Ordering;
 
 use super::values::ValueNames;
-use crate::oracles::finding::format_count;
+use crate::english;
 use crate::sim::OrderTally;
-use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, Awaited, DecisionKind, Peers, Refusal, Terminology};
 
 fn list(peers: Peers) -> String {
     let named = peers.named().map(|it| it.to_string());
     let all: Vec<String> = named.chain(peers.has_more.then(|| "others".to_owned())).collect();
-    join_with_and(&all, "and")
+    english::list(&all, "and")
 }
 
 fn timeout(who: Address, awaited: Awaited, peers: Peers) -> String {
@@ -95,7 +94,7 @@ fn refusal(why: Refusal, who: Address, epoch: &str) -> String {
 /// Words a lieutenant's values: `1 attack and 2 retreats`.
 pub(super) fn orders(OrderTally { attacks, retreats }: OrderTally) -> String {
     let counts = [(attacks, "attack"), (retreats, "retreat")].into_iter().filter(|it| it.0 > 0);
-    counts.map(|(count, order)| format_count(count, order)).collect::<Vec<_>>().join(" and ")
+    english::list(counts.map(|(count, order)| english::count(count, order)), "and")
 }
 
 fn retreat(who: Address, silent: Peers, opposed: Peers, tally: OrderTally) -> String {

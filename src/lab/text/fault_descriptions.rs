@@ -4,12 +4,12 @@ use std::fmt::Display;
 
 pub use super::findings::found;
 pub(crate) use super::findings::headline;
+use crate::english;
 use crate::faults::{Change, Cut, Effect, FaultSpec, Target};
 use crate::lab::session::Session;
 pub use crate::lab::session::command::asked_for;
 use crate::lab::session::command::{Fault, FaultStatus};
-use crate::oracles::finding::{format_count, format_exact, format_rounded};
-use crate::sim::event_and_timer_text::join_with_and;
+use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::injection::trigger::TriggerEvent;
 use crate::sim::{Address, Content, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span};
 use crate::sim::{FaultId, Instant, collections::Sort};
@@ -25,7 +25,7 @@ pub fn broke(session: &Session, fault: &Fault) -> String {
     if let (FaultSpec::After { event, times, .. }, None) = (&fault.spec, targets) {
         let trigger = match (event, times, session.facts().runs_transactions) {
             (TriggerEvent::Votes, _, true) => {
-                format!("for {}", format_count(*times as usize, "yes vote"))
+                format!("for {}", english::count(*times, "yes vote"))
             }
             (TriggerEvent::Commits, 1, true) => "until the coordinator commits".to_owned(),
             (_, 1, _) => format!("until {}", event.words()),
@@ -163,9 +163,9 @@ pub fn group(members: impl ExactSizeIterator<Item = Address>, most: usize) -> St
 /// Lists addresses in prose, or counts them if there are more than `most`.
 pub fn names(members: &[Address], most: usize) -> String {
     match members {
-        many if many.len() > most => format_count(many.len(), "node"),
+        many if many.len() > most => english::count(many.len(), "node"),
         [] => "no node".to_owned(),
-        _ => join_with_and(members, "and"),
+        _ => english::list(members, "and"),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Describes each fault primitive in one sentence.
 
 use super::fault_descriptions::group;
-use crate::oracles::finding::format_count;
+use crate::english;
 use crate::sim::{
     Content, DiskFault, FaultPrimitive, Lie, LinkImpairment, NodeSelector, ProcessState, Rate,
     Rejection, Setting, Span,
@@ -68,7 +68,7 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
         }
         FaultPrimitive::Surge { factor, .. } => format!("multiplies the request rate by {factor}"),
         FaultPrimitive::Burst { calls, .. } => {
-            format!("sends {} at once", format_count(*calls, "request"))
+            format!("sends {} at once", english::count(*calls, "request"))
         }
         FaultPrimitive::Early { node } => {
             format!("makes {} acknowledge before fsync", describe_targets(node))

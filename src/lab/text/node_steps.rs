@@ -4,6 +4,7 @@ use super::reactions::Arrival;
 use super::trace_record::{self, Tense};
 use super::{decisions, values::ValueNames};
 use super::{fault_descriptions, message_label};
+use crate::english;
 use crate::lab::Names;
 use crate::lab::Session;
 use crate::lab::session::milestone::MilestoneEvent;
@@ -12,7 +13,7 @@ use crate::protocols::mesh::WORK_TIMER;
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::names::Name;
 
-use crate::sim::event_and_timer_text::{join_with_and, timer_title};
+use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, Outcome, ProtocolEvent, Reaction, Record, Span,
     Terminology,
@@ -144,10 +145,10 @@ fn reacting(
     let carried = cause(arrival).and_then(|sent| session.carried_name(sent));
     let name = message_label::name(detail);
     let message = Arrival { who, from: *from, name, carried: carried.as_deref(), terms, values };
-    let own = as_sentence(&message.sentence(reaction), &names);
+    let own = names.sentence(&message.sentence(reaction));
     let decided = effects.iter().filter_map(|it| it.decision()).next_back();
-    let decided = decided
-        .map(|(_, it)| as_sentence(&decisions::sentence(who, it.kind, terms, values), &names));
+    let decided =
+        decided.map(|(_, it)| names.sentence(&decisions::sentence(who, it.kind, terms, values)));
 
     let is_result = |it: &&&Record| match it.what {
         EventKind::Noted(ProtocolEvent::Role { role, .. }) => role.is_alone(),
@@ -160,7 +161,7 @@ fn reacting(
     let results: Vec<&Record> = effects.iter().filter(is_result).copied().collect();
     let sends = sending(effects, values).filter(|_| !reaction.implies_its_message());
     let deeds: Vec<String> = deed(who, &results, terms).into_iter().chain(sends).collect();
-    let then = |count: usize| format!("It {}.", join_with_and(&deeds[..count], "and"));
+    let then = |count: usize| format!("It {}.", english::list(&deeds[..count], "and"));
     match decided {
         _ if matches!(reaction, Reaction::Refuses { .. }) => {
             [own].into_iter().chain(decided).collect()
@@ -259,12 +260,9 @@ fn alternatives(session: &Session, record: &Record, values: &ValueNames) -> Vec<
     let mut decisions = effects.iter().filter_map(|it| it.decision());
     let decided = decisions.rfind(|(_, it)| !it.kind.is_routine() || deeds.len() < 2);
     let decided = decided.map(|(who, it)| {
-        as_sentence(
-            &decisions::sentence(who, it.kind, terms, values),
-            &Names::of(session.scenario()),
-        )
+        Names::of(session.scenario()).sentence(&decisions::sentence(who, it.kind, terms, values))
     });
-    let told = (1..=deeds.len()).rev().map(|count| join_with_and(&deeds[..count], "and"));
+    let told = (1..=deeds.len()).rev().map(|count| english::list(&deeds[..count], "and"));
     let short = deeds.first().map(|deed| format!("{who} {deed}."));
     let others = match opening {
         Some(opening) => {
@@ -275,17 +273,6 @@ fn alternatives(session: &Session, record: &Record, values: &ValueNames) -> Vec<
         None => told.map(|deeds| format!("{who} {deeds}.")).collect(),
     };
     reacted.into_iter().chain(decided).chain(others).collect()
-}
-
-/// Adds a full stop, and a capital unless the text starts with the name of a node or service.
-pub(crate) fn as_sentence(text: &str, names: &Names) -> String {
-    let word = text.split([' ', ',', ':', '\'']).next().unwrap_or_default();
-    let is_name = word.contains(char::is_numeric) || !names.find(word).is_empty();
-    let mut letters = text.chars();
-    match letters.next().filter(|_| !is_name) {
-        Some(first) => format!("{}{}.", first.to_uppercase(), letters.as_str()),
-        None => format!("{text}."),
-    }
 }
 
 #[cfg(test)]

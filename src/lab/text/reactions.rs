@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use super::decisions;
 use super::values::ValueNames;
-use crate::oracles::finding::format_count;
+use crate::english;
 use crate::sim::{Address, Counted, Reaction, Reason, Terminology, Until};
 
 /// A message at its receiver.
@@ -192,7 +192,7 @@ impl Arrival<'_> {
             ),
             R::PromisesSlots { ballot, reported } => format!(
                 "promises to refuse ballots below {ballot}, and reports {}",
-                format_count(reported, "accepted slot")
+                english::count(reported, "accepted slot")
             ),
             R::Accepts { ballot, slot } => {
                 let slot = slot.map(|it| format!(" for slot {it}")).unwrap_or_default();
@@ -272,7 +272,7 @@ impl Arrival<'_> {
             R::Compares { differs: false } => {
                 format!("compares its data with the digest of {from}, and has nothing to exchange")
             }
-            R::Sends(items) => format!("has {} for {from}", format_count(items, "update")),
+            R::Sends(items) => format!("has {} for {from}", english::count(items, "update")),
             R::NotesFeedback { was_known: true } => {
                 format!("learns that {from} knew its rumour already")
             }

@@ -1,6 +1,6 @@
 //! Says the result of one action: its most telling step, and what the clients learned.
 
-use super::node_steps::{self, as_sentence};
+use super::node_steps::{self};
 use super::values::ValueNames;
 use super::{message_label, trace_record};
 use crate::lab::{Names, Session};
@@ -113,8 +113,7 @@ pub(crate) fn result(session: &Session, since: EventId) -> Option<String> {
     let is_cluster = session.scenario().services().is_none();
     let ended =
         records(session, since).filter(|_| is_cluster).find_map(|it| tell_client(it, &values));
-    let told: Vec<String> =
-        step.into_iter().chain(ended.map(|it| as_sentence(&it, &names))).collect();
+    let told: Vec<String> = step.into_iter().chain(ended.map(|it| names.sentence(&it))).collect();
     if !told.is_empty() {
         return Some(told.join(" "));
     }

@@ -1,6 +1,6 @@
 //! Descriptions of the events of a service graph.
 
-use crate::oracles::finding::format_count;
+use crate::english;
 use crate::sim::{CallEvent, CallFailure, InstanceEvent, ProbeFailure, ProbeKind};
 
 /// Names the reason for a failed call in at most three words.
@@ -73,7 +73,7 @@ pub(crate) fn describe_instance_event(who: &str, event: InstanceEvent) -> String
         InstanceEvent::Promoted => format!("{who} is promoted to primary"),
         InstanceEvent::Demoted { stranded: 0 } => format!("{who} becomes a replica"),
         InstanceEvent::Demoted { stranded } => {
-            format!("{who} is demoted with {}", format_count(stranded, "stranded write"))
+            format!("{who} is demoted with {}", english::count(stranded, "stranded write"))
         }
         InstanceEvent::Published => format!("{who} publishes its release"),
         InstanceEvent::Action { index } => format!("{who} carry out action {}", index + 1),

@@ -3,11 +3,11 @@
 //! Each function states only what follows from the scenario file. Whether the symptom occurred, and
 //! whether it mattered, is for the caller to establish.
 
+use crate::english;
 use crate::mechanisms::circuit_breaker::Scope;
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::protocols::mesh::config_value_types::ServiceTime;
 use crate::protocols::mesh::{Kind, ResolvedService, ServiceGraph};
-use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::sim::{Address, CallFailure, InstanceEvent, ProbeFailure, Span};
 
 pub(crate) const NO_TIME_TO_RETRY: &str =
@@ -69,15 +69,15 @@ impl<'a> Edge<'a> {
         let services = self.layout.parts.iter().filter(|part| !part.is_outside());
         let pools = services.filter_map(|part| {
             let (pool, instances) = (part.spec.needs.get(callee)?.pool, part.spec.copies);
-            Some(format!("{instances} × {} for {}", format_thousands(pool.into()), part.name))
+            Some(format!("{instances} × {} for {}", english::thousands(pool.into()), part.name))
         });
         let pools: Vec<String> = pools.collect();
-        let limit = format_thousands(self.callee.spec.max_connections.unwrap_or_default().into());
+        let limit = english::thousands(self.callee.spec.max_connections.unwrap_or_default().into());
         let text = format!("{callee} has all its {limit} connections open");
         if pools.is_empty() {
             return text;
         }
-        format!("{text}, idle ones included. The pools can hold {}", join_with_and(&pools, "and"))
+        format!("{text}, idle ones included. The pools can hold {}", english::list(&pools, "and"))
     }
 
     fn held_connections(self) -> Option<String> {
@@ -86,7 +86,7 @@ impl<'a> Edge<'a> {
             self.caller.call_order.iter().skip_while(|it| **it != self.dependency_index).skip(1);
         let others = later.clone().take_while(|it| **it != self.dependency_index);
         let others: Vec<&str> = others.map(|it| self.caller.spec.needs.0[*it].0.as_str()).collect();
-        let meanwhile = match join_with_and(&others, "and") {
+        let meanwhile = match english::list(&others, "and") {
             names if names.is_empty() => "until it ends".to_owned(),
             names => format!("while it calls {names}"),
         };

@@ -2,10 +2,11 @@
 
 use std::ops::Range;
 
+use crate::english;
 use crate::lab::service_levels::{
     GroupServiceLevel, Indicator, ObjectiveResult, Recovery, RequestGroup, Status, Value,
 };
-use crate::oracles::finding::{format_count, format_exact, format_over_bound, format_rounded};
+use crate::oracles::finding::{format_exact, format_over_bound, format_rounded};
 use crate::sim::{Instant, Rate, Span};
 
 /// Formats a rate, rounded down so that only a perfect one is `100%`: `21.4%`, `99.97%`.
@@ -97,7 +98,7 @@ pub(crate) fn describe_objective(judgement: &ObjectiveResult) -> String {
     let result = match (judgement.status, judgement.measured) {
         (Status::TooFewRequests, _) => {
             let unit = if judgement.indicator.is_of_queue() { "message" } else { "request" };
-            format!("cannot be judged from {}", format_count(judgement.requests, unit))
+            format!("cannot be judged from {}", english::count(judgement.requests, unit))
         }
         (_, Some(Value::Never)) => "was not reached".to_owned(),
         _ => format!("is {}", measured(judgement)),

@@ -3,11 +3,11 @@
 pub(crate) use super::findings::said as of;
 use super::findings::{Said, leader_title};
 use super::values::ValueNames;
+use crate::english;
 use crate::lab::Session;
 
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Subject, finding_facts};
-use crate::sim::event_and_timer_text::format_thousands;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Outcome, Record};
 
 pub(crate) fn of_outage(harm: Harm, count: u64) -> Said {
@@ -25,7 +25,7 @@ pub(crate) fn of_outage(harm: Harm, count: u64) -> Said {
         if count == 1 {
             format!("1 request {one}")
         } else {
-            format!("{} requests {many}", format_thousands(count))
+            format!("{} requests {many}", english::thousands(count))
         },
     )
 }
@@ -35,7 +35,7 @@ pub(crate) fn of_aborts(count: u64) -> Said {
         1 => Said::new("Why was the write aborted?", "the write is aborted"),
         _ => Said::new(
             "Why were writes aborted?",
-            format!("{} requests are aborted", format_thousands(count)),
+            format!("{} requests are aborted", english::thousands(count)),
         ),
     }
 }

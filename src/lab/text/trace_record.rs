@@ -4,8 +4,8 @@ use super::durations::span;
 use super::fault_descriptions::{asked_for, contained, remark};
 use super::{client_reports, fault_primitives, message_label, service_events};
 use super::{decisions, values::ValueNames};
+use crate::english;
 use crate::mechanisms;
-use crate::oracles::finding::format_count;
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::CallEvent;
 use crate::sim::client::{JUDGEMENT, REPORT};
@@ -132,7 +132,7 @@ fn protocol_event(who: &str, event: &ProtocolEvent, terms: &Terminology, tense: 
         }
         ProtocolEvent::Buries(node) => format!("{} {node} dead", sentence("declares", "declared")),
         ProtocolEvent::TransactionBegan { transaction, participants } => {
-            let nodes = format_count(*participants, "node");
+            let nodes = english::count(*participants, "node");
             format!(
                 "{} {nodes} to vote on {}",
                 sentence("asks", "asked"),
@@ -218,7 +218,11 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
             format!("{} k{key} = {}", tense.pick("now holds", "stored"), format_value(*value))
         }
         ProtocolEvent::Found(keys) => {
-            format!("{} with {}", tense.pick("begins", "started"), format_count(keys.len(), "key"))
+            format!(
+                "{} with {}",
+                tense.pick("begins", "started"),
+                english::count(keys.len(), "key")
+            )
         }
         ProtocolEvent::Stored { epoch } => {
             format!("{} the state of epoch {epoch}", tense.pick("replicates", "replicated"))

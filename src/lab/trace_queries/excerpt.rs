@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::exchanges::{self, Exchange, What};
 use super::topics;
+use crate::english;
 use crate::lab::Session;
 use crate::lab::text::decisions;
 use crate::lab::text::values::ValueNames;
@@ -14,7 +15,6 @@ use crate::protocols::facts::Leadership;
 use crate::protocols::message_facts::MessageFacts;
 use crate::sim::client::CALL;
 use crate::sim::collections::Sort;
-use crate::sim::event_and_timer_text::format_thousands;
 use crate::sim::{
     Address, CallEvent, CallId, ClientReport, DropReason, EventId, EventKind, Instant, Op, Outcome,
     ProtocolEvent, Record, Span,
@@ -419,7 +419,7 @@ impl<'a> Excerpt<'a> {
             }
             _ => None,
         };
-        let timestamp = timestamp.map(|it| format!(", timestamp {}", format_thousands(it)));
+        let timestamp = timestamp.map(|it| format!(", timestamp {}", english::thousands(it)));
         // With one significant digit, the copies of a message keep one label, and so one row.
         let delay = self.delay(record).map(|Span(micros)| {
             let rounded = Span(micros - micros % 10_u64.pow(micros.ilog10()));

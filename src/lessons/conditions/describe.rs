@@ -3,8 +3,8 @@
 use std::fmt;
 
 use super::predicate::{Calls, Predicate, Who};
+use crate::english;
 use crate::lab::text::fault_descriptions::names;
-use crate::oracles::finding::format_count;
 
 impl fmt::Display for Who {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -44,7 +44,7 @@ impl fmt::Display for Predicate {
                     Calls::Read => "read",
                     Calls::Write => "write",
                 };
-                write!(f, "{} completed", format_count(*times, what))?;
+                write!(f, "{} completed", english::count(*times, what))?;
                 slower.map_or(Ok(()), |span| write!(f, " after more than {span}"))
             }
             Predicate::Slowest => f.write_str("a request completed"),

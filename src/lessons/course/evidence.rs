@@ -4,6 +4,7 @@ use super::claim::Claim;
 use super::markup::Phrase;
 use super::picture::{Picture, STAGES, Scene};
 use super::values::Range;
+use crate::english;
 use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::Problem;
 use crate::lab::parse::source_map::{Step as PathStep, to_ascii};
@@ -73,7 +74,7 @@ fn false_claim(claim: &Claim, picture: &Picture) -> Option<Problem> {
         let shown = picture
             .values(&claim.target)
             .map(|it| it.map_or_else(|| "nothing".to_owned(), |it| format!("`{it}`")));
-        let shown = shown.collect::<Vec<_>>().join(" and ");
+        let shown = english::list(shown, "and");
         (!claim.holds(picture)).then(|| format!("`{claim}` is not true: the picture has {shown}"))
     } else {
         let is_absent = |(scene, id): &(&Scene, &str)| {

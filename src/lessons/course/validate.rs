@@ -12,6 +12,7 @@ use super::player::Player;
 use super::services;
 use super::usage::Usage;
 use super::{CourseLesson, runs};
+use crate::english;
 use crate::experiments::tolerance::{classes, protocols};
 use crate::incidents;
 use crate::incidents::Element;
@@ -23,7 +24,6 @@ use crate::lab::{Problem, Scenario};
 use crate::lessons::format::ScenarioRef;
 use crate::lessons::{COURSE, LESSONS};
 use crate::oracles::display_names;
-use crate::oracles::finding::format_count;
 use crate::sim::Address;
 
 type Checked = Result<(), Problem>;
@@ -179,7 +179,7 @@ fn check_counts(step: &Step) -> Checked {
         "there are too many marks",
         format!("at most {MARKS_MAX}"),
     )?;
-    let message = format!("this chain has {}", format_count(step.chain.len(), "link"));
+    let message = format!("this chain has {}", english::count(step.chain.len(), "link"));
     let expected = "a fault, an error and a failure";
     require(matches!(step.chain.len(), 0 | 3), &[Field("chain")], message, expected)
 }

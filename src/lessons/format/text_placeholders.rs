@@ -4,11 +4,11 @@
 //! A lesson never hard-codes what a run did. It names the event, and the values come from the
 //! trace. A literal brace is written twice: `{{n1, n2}}`.
 
+use crate::english;
 use crate::lab::Scenario;
 use crate::lab::text::durations::instant;
 use crate::lessons::conditions::{Match, NamedEvents};
 use crate::sim::Span;
-use crate::sim::event_and_timer_text::format_thousands;
 
 /// An attribute of an event that a placeholder can refer to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -162,7 +162,7 @@ impl Filling<'_> {
             Field::Text => found.text.clone(),
             Field::Event => found.record.to_string(),
             Field::Took => span(found.took?),
-            Field::Count => format_thousands(u64::from(found.count)),
+            Field::Count => english::thousands(u64::from(found.count)),
         })
     }
 
@@ -186,7 +186,7 @@ pub fn span(span: Span) -> String {
     if span >= SECONDS_THRESHOLD {
         return format!("{:.1} s", span.0 as f64 / 1_000_000.0);
     }
-    format!("{} ms", format_thousands(span.0 / 1_000))
+    format!("{} ms", english::thousands(span.0 / 1_000))
 }
 
 #[cfg(test)]

@@ -1,13 +1,13 @@
 //! The diagram that a lesson step shows, and the metrics that its text refers to.
 
 use super::Tutor;
+use crate::english;
 use crate::lab::{MilestoneEvent, Session};
 use crate::lessons::conditions::PredicateContext;
 use crate::lessons::conditions::predicate::{Predicate, Who};
 use crate::lessons::format::LessonStep;
 use crate::lessons::format::diagrams_and_metrics::{Measure, Picture};
 use crate::oracles::Signal;
-use crate::sim::event_and_timer_text::format_thousands;
 use crate::sim::{Instant, ProcessState, Span};
 
 /// The label and value of a lesson metric, such as the number of elections, in one run.
@@ -29,7 +29,7 @@ impl MetricValue {
     /// Formats the value in the same way as a number or duration in the lesson's text.
     pub(crate) fn text(self) -> String {
         match self {
-            MetricValue::Count(count) => format_thousands(count),
+            MetricValue::Count(count) => english::thousands(count),
             MetricValue::Duration(span) => crate::lessons::format::text_placeholders::span(span),
             MetricValue::Pending => "–".to_owned(),
         }

@@ -10,6 +10,7 @@
 //! requests are still open then, or one fails later. A pause between requests shows nothing.
 
 use super::RECENT;
+use crate::english;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
@@ -236,7 +237,7 @@ fn describe_cluster_state(now: Instant, truth: &GroundTruth) -> Option<String> {
     }
     let names: Vec<String> = not_up.iter().take(LISTED_NODES_MAX).map(Address::to_string).collect();
     let more = if not_up.len() > LISTED_NODES_MAX { ", …" } else { "" };
-    let nodes = crate::oracles::finding::format_count(truth.nodes(), "node");
+    let nodes = english::count(truth.nodes(), "node");
     Some(format!("with {} of {nodes} not running ({}{more})", not_up.len(), names.join(", ")))
 }
 

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use imbl::{OrdMap, OrdSet};
 
+use crate::english;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
@@ -184,7 +185,7 @@ impl Completeness {
             "{target} has been down since {}, but only {} of {} declared it dead",
             self.crashed_at[&target],
             self.up.len() - self.unaware_node_count(target),
-            crate::oracles::finding::format_count(self.up.len(), "running node")
+            english::count(self.up.len(), "running node")
         )
     }
 }

@@ -78,6 +78,7 @@ use serde::{Deserialize, Serialize};
 use super::{Entry, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_generals::*;
+use crate::english;
 use crate::sim::time::SpanRange;
 use crate::sim::{
     Address, ByzantineSigner, CallId, Enumerable, Event, Flip, LieKind, LogRow, MessageSummary,
@@ -493,7 +494,7 @@ impl Enumerable for Generals {}
 impl Generals {
     fn describe_tolerance(&self) -> String {
         let depth = self.depth();
-        let traitors = if depth == 1 { "traitor" } else { "traitors" };
+        let traitors = english::noun(depth, "traitor");
         if self.spec.signatures || self.nodes > 3 * depth {
             format!("{depth} {traitors}")
         } else {

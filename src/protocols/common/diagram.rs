@@ -3,7 +3,7 @@
 //! Each protocol builds a [`Diagram`] in the `diagram.rs` of its folder. Shared widgets draw it.
 
 use super::topic::{Followed, Topic};
-use crate::sim::event_and_timer_text::join_with_and;
+use crate::english;
 use crate::sim::kernel::node_states::NodeStates;
 use crate::sim::names::{self, RunNames};
 use crate::sim::{
@@ -434,7 +434,7 @@ pub(crate) fn names(nodes: &[u16]) -> String {
     if nodes.len() > NAMES_MAX {
         return format!("{} nodes", nodes.len());
     }
-    join_with_and(&nodes.iter().copied().map(Address::Node).collect::<Vec<_>>(), "and")
+    english::list(&nodes.iter().copied().map(Address::Node).collect::<Vec<_>>(), "and")
 }
 
 /// Returns whether any two of the values differ.

@@ -7,6 +7,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::small_window::Notice;
 use super::state::{Overlay, State};
+use crate::english;
 use crate::lessons::course::markup::Phrase;
 use crate::talks::audience_votes;
 use crate::tui::input::action::Action;
@@ -34,7 +35,7 @@ use crate::tui::widgets::drawing::{clear_area, put};
 use crate::tui::widgets::key_row::{KeyHint, KeySpot};
 use crate::tui::widgets::paragraphs::{Prose, split_bottom, split_top, wrapped};
 use crate::tui::widgets::spans::draw_rows;
-use crate::tui::widgets::styled_row::{Row, clip, count};
+use crate::tui::widgets::styled_row::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 use crate::tui::widgets::{key_row, menu, spans};
 use crate::tui::{boards, exercise, home, incident, overview, slide, views};
@@ -168,7 +169,7 @@ fn draw_homework(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Rect {
     } else {
         (
             StyleRole::Active,
-            format!("NOT SOLVED (up to {}).", count(homework.faults as usize, "fault")),
+            format!("NOT SOLVED (up to {}).", english::count(homework.faults, "fault")),
         )
     };
     let lines = spans::paragraph(

@@ -4,10 +4,10 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::english;
 use crate::experiments::Trials;
 use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
 use crate::lab::Replay;
-use crate::lab::text::typography::capitalised;
 use crate::tui::background::Background;
 use crate::tui::input::action::Arrow;
 
@@ -128,7 +128,7 @@ impl Lattice {
         prose.add_paragraph(0, StyleRole::Text, arrow.says);
         match (self.claim_results.get(self.selected), &self.error) {
             (Some(proved), _) if proved.holds => {
-                prose.add_paragraph(0, StyleRole::Accent, &capitalised(&proved.evidence));
+                prose.add_paragraph(0, StyleRole::Accent, &english::capitalised(&proved.evidence));
             }
             (Some(proved), _) => {
                 prose.add_paragraph(

@@ -5,16 +5,15 @@ use ratatui::layout::Rect;
 
 use super::scrolling_table::{COLUMN_WIDTH_MIN, Grid};
 use super::tolerance_cells::display_name;
+use crate::english;
 use crate::experiments::mechanism_effects::{
     Difference, Effect, MechanismRow, Played, Runs, Trend, stored,
 };
 use crate::faults::{CATALOGUE_CAPTION, FAULTS, table_order};
 use crate::mechanisms;
-use crate::sim::event_and_timer_text::format_thousands;
 use crate::tui::input::action::Arrow;
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::paragraphs::{Prose, split_top};
-use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum number of rows below the table, for the legend and the details of the selected cell.
@@ -181,13 +180,13 @@ impl Remedies {
 /// in 5 of 8 runs)`.
 fn describe_metric_change(difference: &Difference, pairs: usize) -> String {
     let Difference { metric, without, with, better, worse, .. } = *difference;
-    let runs = count(pairs, "run");
+    let runs = english::count(pairs, "run");
     let trend = match (better, worse) {
         (0, 0) => String::new(),
         (_, 0) => format!(" (better in {better} of {runs})"),
         (0, _) => format!(" (worse in {worse} of {runs})"),
         _ => format!(" (better in {better}, worse in {worse} of {runs})"),
     };
-    let (without, with) = (format_thousands(without), format_thousands(with));
+    let (without, with) = (english::thousands(without), english::thousands(with));
     format!("{}: {without} without it, {with} with it{trend}", metric.title())
 }

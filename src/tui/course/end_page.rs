@@ -5,6 +5,7 @@ use ratatui::layout::Rect;
 
 use super::LessonScreen;
 use super::page::{draw_footer, title};
+use crate::english;
 use crate::incidents;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
@@ -118,9 +119,7 @@ pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
         Some(("Try it", offers)).filter(|it| !it.1.is_empty()),
         practice.map(|it| ("Practice", it)),
         incident.map(|it| ("Real outage", it.title.clone())),
-        screen
-            .next_lesson()
-            .map(|it| ("Next", crate::tui::widgets::styled_row::capitalised(&lessons::label(it)))),
+        screen.next_lesson().map(|it| ("Next", english::capitalised(&lessons::label(it)))),
         Some((SOURCES, lesson.sources.join("\n"))),
     ];
     all.into_iter().flatten().map(|(label, text)| (label.to_owned(), text)).collect()

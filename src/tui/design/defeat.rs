@@ -5,6 +5,7 @@ use crate::design::Attack;
 use crate::design::evaluation::{Breach, Evaluation};
 use crate::design::postmortem::{Loss, Postmortem};
 use crate::design::symptoms::Measurement;
+use crate::english;
 use crate::lab::Session;
 use crate::lab::assessment::Assessment;
 use crate::lab::service_levels::{Indicator, ObjectiveResult};
@@ -13,8 +14,7 @@ use crate::lab::text::service_levels;
 use crate::oracles::display_names;
 use crate::oracles::finding::format_exact;
 use crate::sim::{Instant, ProcessState, Span};
-use crate::tui::oncall::text::{latency, list};
-use crate::tui::widgets::styled_row::{capitalised, count};
+use crate::tui::oncall::text::latency;
 
 /// The number of bars per second in the chart of a defeat.
 pub(super) const BINS_PER_SECOND: usize = 2;
@@ -47,7 +47,7 @@ impl Defeat {
                     .collect::<Vec<_>>()
             });
         match breach {
-            Breach::Slo(result) => failures = vec![capitalised(&missed(result)) + "."],
+            Breach::Slo(result) => failures = vec![english::sentence(&missed(result))],
             // The error stays an error, as in the lab. The failure is the broken requirement.
             Breach::Unexpected(property) if failures.is_empty() => {
                 let name = display_names::error_name(property);
@@ -149,12 +149,12 @@ fn measured(measurement: &Measurement) -> Option<String> {
         }
         Measurement::EarlyAcks(writes) => format!(
             "The primary acknowledges {} before a majority has them.",
-            count(*writes, "write")
+            english::count(*writes, "write")
         ),
         Measurement::Failed { requests, attempts } => format!(
             "Clients give up on {} after {}.",
-            count(*requests, "request"),
-            count(*attempts, "attempt")
+            english::count(*requests, "request"),
+            english::count(*attempts, "attempt")
         ),
         Measurement::RetryWait(span) => {
             format!("The median retry comes {} after the attempt before it.", latency(*span))
@@ -166,14 +166,14 @@ fn measured(measurement: &Measurement) -> Option<String> {
         Measurement::Failover(span) => format!("The failover takes {}.", latency(*span)),
         Measurement::Queue(length) => format!("{length} messages wait in one queue."),
         Measurement::DroppedPeerMessages(dropped) => {
-            format!("Full queues drop {} between nodes.", count(*dropped, "message"))
+            format!("Full queues drop {} between nodes.", english::count(*dropped, "message"))
         }
         Measurement::FailingClients(clients) => format!(
             "Most requests of {} fail or still wait.",
-            list(clients.iter().map(ToString::to_string), "and")
+            english::list(clients.iter().map(ToString::to_string), "and")
         ),
         Measurement::StaleKeys(keys) => {
-            format!("Some replicas stay stale for {}.", count(*keys, "key"))
+            format!("Some replicas stay stale for {}.", english::count(*keys, "key"))
         }
         Measurement::Unnoticed { percent: 100 } => "The monitor never reports the node.".to_owned(),
         Measurement::Unnoticed { percent } => {

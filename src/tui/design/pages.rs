@@ -3,6 +3,7 @@
 use super::text::{self, Verdict};
 use super::{Challenge, Designer, Page, form, keys, results};
 use crate::design::records;
+use crate::english;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, LEFT_RIGHT, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
@@ -30,7 +31,7 @@ pub(super) fn list<'a>(frame: &Frame<'a, '_>, designer: &Designer) -> Parts<'a> 
         let best = records::best_cost(&designer.progress, brief);
         passed += usize::from(best.is_some());
         let number = if index == 0 { "tutorial".to_owned() } else { format!("brief {index}") };
-        let title = text::capitalised(&brief.title);
+        let title = english::capitalised(&brief.title);
         let mut row = frame.row().say(style, format!("{marker} {number:9}{}", padded(&title, 50)));
         best.inspect(|best| row.add(StyleRole::Contained, format!("✓ {best}, par {}", brief.par)));
         body.push(row);

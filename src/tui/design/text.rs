@@ -5,9 +5,9 @@ use crate::design::attempt::Attempt;
 use crate::design::credits::Credit;
 use crate::design::evaluation::{Breach, Evaluation};
 use crate::design::{self, Attack, Brief, Design};
+use crate::english;
 use crate::lessons::glossary;
 use crate::oncall::Class;
-pub(super) use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
 pub(super) const INTRODUCTION: &str = "Each brief describes an environment. Say which failure \
@@ -181,7 +181,7 @@ fn credit(evaluation: &Evaluation, credit: &Credit) -> CreditLine {
         stopped if stopped == brief.attacks.len() && stopped > 1 => {
             format!("With [{first}], every attack wins.")
         }
-        _ => format!("With [{first}], it fails {}.", titles.join(" and ")),
+        _ => format!("With [{first}], it fails {}.", english::list(titles, "and")),
     };
     let purpose = format!("It is there to {}.", brief.options[credit.option].purpose);
     let text = match credit.cheaper {

@@ -1,11 +1,11 @@
 //! The entries of the home screen and of its lists.
 
 use super::{Choice, all_choices, file_stem};
+use crate::english;
 use crate::incidents;
 use crate::lab::parse::name_lookup;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lab::text::typography::capitalised;
 use crate::lessons::{COURSE, EXAM, GUIDED_CASE, LESSONS, TASKS, glossary, short_path};
 use crate::narration::lab_experiments::Tour;
 use crate::sim::collections::Sort;
@@ -14,7 +14,6 @@ use crate::tui::input::action::Action;
 use crate::tui::screen_context::builtin_content::LessonStatus;
 use crate::tui::screen_context::startup_options::{EntryKind, FIRST_RUN, HomeEntry};
 use crate::tui::screen_context::{Context, builtin_content};
-use crate::tui::widgets::styled_row::count;
 use crate::{design, lessons};
 
 /// The six entries of the top page, and before them the one that resumes what is open.
@@ -148,7 +147,7 @@ fn practice_note(context: &Context<'_>) -> String {
     if cases + briefs == 0 {
         return "be on call, or design a system".to_owned();
     }
-    format!("{} played, {} passed", count(cases, "case"), count(briefs, "brief"))
+    format!("{} played, {} passed", english::count(cases, "case"), english::count(briefs, "brief"))
 }
 
 /// Lists the entries of the top page.
@@ -251,7 +250,10 @@ fn practice<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
         let name = if index == 0 { "  tutorial".to_owned() } else { format!("  brief {index}") };
         let status = context.practice.briefs.contains(&&*brief.name).then_some(LessonStatus::Done);
         let target = Target::Design(Some(index));
-        Entry { status, ..entry(Page::Practice, target, &name, &capitalised(&brief.title)) }
+        Entry {
+            status,
+            ..entry(Page::Practice, target, &name, &english::capitalised(&brief.title))
+        }
     };
     let guided = "A case in which a guide says what to do next. It is not marked.";
     let guided = Entry {
@@ -303,7 +305,7 @@ fn reference<'a>() -> impl Iterator<Item = Entry<'a>> {
     ];
     let protocols = builtin::clusters().map(|it| {
         let model = Tour::find(it.name).map(Tour::failure_model).unwrap_or_default();
-        let about = format!("{}. {model}", capitalised(it.title));
+        let about = format!("{}. {model}", english::capitalised(it.title));
         entry(Page::Protocols, Target::Protocol(it.name), it.display_name(), &about)
     });
     let items = items.map(|(target, name, about)| entry(Page::Reference, target, name, about));

@@ -9,6 +9,7 @@ use super::failure_cascade::role_style;
 use super::map::Map;
 use super::screen_layout::View;
 use super::{chart, classes, text_pages};
+use crate::english;
 use crate::incidents::{IncidentRun, Line, Step};
 use crate::tui::lab::incident_player::Page;
 use crate::tui::widgets::paragraphs::split_top;
@@ -151,7 +152,7 @@ fn ending<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Vec<Row<'a>>
     let mut table = classes::table(day, theme, width);
     let absent = classes::unsupported_classes(view.incident);
     if !absent.is_empty() {
-        let absent = absent.join(" and ");
+        let absent = english::list(absent, "and");
         let text = format!("Another account adds {absent} failures, but the sources do not.");
         table.extend(paragraph(theme, StyleRole::Muted, &text, width));
     }

@@ -6,9 +6,9 @@ use unicode_width::UnicodeWidthStr;
 
 use super::failure_cascade::{details, role_style};
 use super::screen_layout::{View, section_heading};
+use crate::english;
 use crate::incidents::{Class, Step};
 
-use crate::sim::event_and_timer_text::join_with_and;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
@@ -187,7 +187,7 @@ fn what_ifs(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
     let title = if numbers.is_empty() {
         "WHAT IF: PREDICT, THEN RUN".to_owned()
     } else {
-        format!("WHAT IF: {} TICKED", join_with_and(&numbers, "AND"))
+        format!("WHAT IF: {} TICKED", english::list(&numbers, "AND"))
     };
     sheet.heading(&title, &Vec::from_iter(real.as_deref()));
     let column = incident.what_ifs.iter().map(|w| w.title().width()).max().unwrap_or(0) + 10;

@@ -3,6 +3,7 @@
 use super::Lab;
 use super::incident_player::SeekTarget;
 use crate::causes::RunVariant;
+use crate::english;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::script::validate;
 use crate::lab::session::same_targets::for_rerun;
@@ -13,7 +14,6 @@ use crate::lab::{Change, Fault, Scenario};
 use crate::sim::kernel::director::{Clock, Director};
 use crate::sim::script::Sentence;
 use crate::sim::{Instant, Span};
-use crate::tui::widgets::styled_row::capitalised;
 
 /// How long before its fault the run with a fix begins to play.
 const LEAD: Span = Span::millis(20);
@@ -234,7 +234,7 @@ impl Lab {
         misses
             .retain(|(line, _)| sentence(director, *line).is_some_and(|said| !own.contains(&said)));
         let (index, miss) = misses.into_iter().min_by_key(|(line, _)| *line)?;
-        let title = capitalised(&other.scenario().script().nth(index)?.title(index));
+        let title = english::capitalised(&other.scenario().script().nth(index)?.title(index));
         Some(format!("{title} fails in the other run: {}.", validate::describe(&miss).message))
     }
 }

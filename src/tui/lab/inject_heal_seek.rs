@@ -5,10 +5,10 @@
 //! public API and cannot be made private, so Clippy's `disallowed_fields` lint enforces this rule.
 
 use super::Lab;
+use crate::english;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::assessment::FaultEffect;
 use crate::lab::{Fault, FaultStatus, Kind, Origin, RunCommand, Seek, Session};
-use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, ProcessState, Span};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
@@ -200,7 +200,7 @@ impl Lab {
         if causes.is_empty() || !self.is_down(node) {
             return None;
         }
-        let ids = join_with_and(&causes, "and");
+        let ids = english::list(&causes, "and");
         Some(format!("{node} is down because of {ids}. To restart it, heal {ids} with 0."))
     }
 

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 
 use super::attempt::{Attempt, Phase};
 use super::{attempt_page, lesson_ending};
+use crate::english;
 use crate::lab::scenario::builtin;
 use crate::lab::{RunCommand, Session};
 use crate::lessons;
@@ -24,7 +25,6 @@ use crate::tui::input::Code;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
 use crate::tui::views::view_inputs::Selection;
-use crate::tui::widgets::styled_row::capitalised;
 
 /// The longest that a learner should wait for a lesson step to play, in wall-clock microseconds.
 /// Playback speeds up to stay within it.
@@ -410,7 +410,7 @@ impl Lab {
             self.reset_view();
         }
         log::info!(target: "lesson", "{name}: step {step} of {steps}");
-        refused.map(|it| capitalised(it) + ".")
+        refused.map(|it| english::sentence(it))
     }
 
     /// Replaces the open lesson with an edited version of it, keeping the learner's position.

@@ -2,6 +2,7 @@
 
 use super::Lab;
 use super::clock::STEPS_PER_SLICE;
+use crate::english;
 use crate::lab::text::message_label;
 use crate::lab::{RunCommand, Seek};
 use crate::sim::kernel::director::{Clock, Director, Waiting};
@@ -9,7 +10,6 @@ use crate::sim::script::directive::Cue;
 use crate::sim::script::{Pattern, Sentence};
 use crate::sim::{Address, EventId, Instant};
 use crate::tui::views::view_inputs::Selection;
-use crate::tui::widgets::styled_row::capitalised;
 
 /// The wall-clock time in which playback delivers the messages that are in flight together.
 const ROUND_US: u64 = 500_000;
@@ -108,9 +108,9 @@ impl Lab {
     }
 
     pub(in crate::tui) fn read_sentence(&self, text: &str) -> Result<Sentence, String> {
-        self.session
-            .try_sentence(text)
-            .map_err(|it| format!("{}; expected {}.", capitalised(&it.message), it.expected))
+        self.session.try_sentence(text).map_err(|it| {
+            format!("{}; expected {}.", english::capitalised(&it.message), it.expected)
+        })
     }
 
     /// Carries out a sentence, or says why it would do nothing.

@@ -1,10 +1,10 @@
 //! The steps of a walkthrough once more, within the chain of fault, error and failure.
 
+use crate::english;
 use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind, properties};
-use crate::lab::text::node_steps::as_sentence;
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{fault_descriptions, statements};
-use crate::lab::{FaultStatus, Names, Seek, Session};
+use crate::lab::{FaultStatus, Seek, Session};
 use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
 use crate::narration::walkthrough::{
@@ -42,10 +42,6 @@ pub(crate) struct Entry {
     pub at: Instant,
     /// Without one, the lanes are shown.
     pub illustration: Option<Illustration>,
-}
-
-fn sentence(text: &str) -> String {
-    as_sentence(text, &Names::default())
 }
 
 impl Recap {
@@ -134,7 +130,7 @@ impl Recap {
     }
 
     fn add(&mut self, link: Link, text: &str, at: Instant) {
-        self.entries.push(Entry { link, text: sentence(text), at, illustration: None });
+        self.entries.push(Entry { link, text: english::sentence(text), at, illustration: None });
     }
 
     /// Names the walkthrough's fault, and those that share its page.
@@ -178,7 +174,7 @@ impl Recap {
         let at = run.fault().map_or(run.now, AssessedFault::began);
         self.entries.insert(
             place,
-            Entry { link: Link::Error, text: sentence(&text), at, illustration: None },
+            Entry { link: Link::Error, text: english::sentence(&text), at, illustration: None },
         );
     }
 
@@ -193,7 +189,7 @@ impl Recap {
             let session = rewound.as_ref().unwrap_or(present);
             self.entries.push(Entry {
                 link: walkthrough.link(&step.fact),
-                text: format!("{number}. {}", sentence(&wording::sentence(session, step))),
+                text: format!("{number}. {}", english::sentence(&wording::sentence(session, step))),
                 at: step.at,
                 illustration: Some(Illustration::of_step(session, step)),
             });
@@ -217,10 +213,13 @@ impl Recap {
             && walkthrough.events.last().is_some_and(|last| {
                 last.at < finding.at && walkthrough.link(&last.fact) != Link::Error
             });
-        let mut text =
-            sentence(&if is_apart { format!("later, {}", said.statement) } else { said.statement });
+        let mut text = english::sentence(&if is_apart {
+            format!("later, {}", said.statement)
+        } else {
+            said.statement
+        });
         if let Some((_, sequel)) = said.sequel {
-            text = format!("{text} {}", sentence(&sequel));
+            text = format!("{text} {}", english::sentence(&sequel));
         }
         let moment = Moment::of_finding(session, finding);
         self.entries.push(Entry {

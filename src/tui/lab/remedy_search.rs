@@ -6,6 +6,7 @@ use crate::causes::counterfactual::remedy_search::Outcome;
 use crate::causes::{Chain, FailureProbability, Progress, Remedies};
 #[doc(hidden)]
 pub use crate::compat::types::tui_lab_remedy_search::*;
+use crate::english;
 use crate::lab::{Change, Session};
 use crate::oracles::{Finding, Severity};
 use crate::sim::Instant;
@@ -107,8 +108,6 @@ impl RemedySearch {
             let tried = self.fix_candidates.of(chain);
             let describe = |fix: Fix| {
                 let setting = fix.arguments(self.fix_candidates.scenario());
-                let label = fix.label();
-                let (first, rest) = label.split_at(1);
                 let setting = setting.map_or_else(String::new, |it| format!(" ({it})"));
                 let change = match &fix.change {
                     Change::Switch { .. } | Change::Majorities => {
@@ -118,7 +117,7 @@ impl RemedySearch {
                         .arguments(self.fix_candidates.scenario())
                         .unwrap_or_else(|| fix.change.to_string()),
                 };
-                format!("{}{rest}: {change}: {}.", first.to_uppercase(), fix.describe_effect())
+                english::sentence(&format!("{}: {change}: {}", fix.label(), fix.describe_effect()))
             };
             self.said = self.fix_candidates.fixes(chain).into_iter().map(describe).collect();
             let unconfirmed = self.fix_candidates.unconfirmed(chain);

@@ -2,12 +2,11 @@
 
 use super::Lab;
 use super::incident_player::{IncidentPlayer, SeekTarget, sample_at};
+use crate::english;
 use crate::incidents::{Incident, IncidentRun, Obstacle, Repair};
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{FaultStatus, Origin, Scenario, Session};
-use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Instant, Span};
-use crate::tui::widgets::styled_row::capitalised;
 
 /// How long after the present moment a repair acts, so that the sample on the screen stays true.
 const DELAY: Span = Span::millis(1);
@@ -44,7 +43,7 @@ impl Repairs {
         let each = |(repair, at): &(&Repair, Instant)| {
             format!("{} at {}", repair.does, incident.clock.label_at(sample_at(*at)))
         };
-        join_with_and(&self.made.iter().map(each).collect::<Vec<_>>(), "and")
+        english::list(&self.made.iter().map(each).collect::<Vec<_>>(), "and")
     }
 
     /// Names them, and the run's other changes, in a few words.
@@ -71,7 +70,7 @@ impl Repairs {
         let comparison = if own == real { "as".to_owned() } else { format!("against {real}") };
         let sentence = format!(
             "{}: {own}, {comparison} in the baseline, which models the real day. {}",
-            capitalised(&figure.label),
+            english::capitalised(&figure.label),
             latest.note
         );
         sentence.trim_end().to_owned()

@@ -1,13 +1,13 @@
 //! The search while it holds a setting, such as `nodes=4`: the present value, the names that would
 //! complete it, and why it is refused.
 
+use crate::english;
 use crate::lab::Session;
 use crate::lab::parse::translate_ron_errors::Wording;
 use crate::lab::scenario::overrides;
 use crate::lab::what_if::settings::{Setting, Settings, outage_time};
 use crate::lessons::glossary::contains_words;
 use crate::tui::widgets::paragraphs::Prose;
-use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The most characters in an entry. The search takes one more, so that a paste is refused and not cut.
@@ -128,10 +128,10 @@ pub(crate) fn status<'a>(
         prose.add_paragraph(2, StyleRole::Text, &text);
     }
     if let Some(Wording { message, expected, help }) = &form.problem {
-        let text = format!("{}; expected {expected}.", capitalised(message));
+        let text = format!("{}; expected {expected}.", english::capitalised(message));
         prose.add_paragraph(0, StyleRole::Error, &text);
         if let Some(help) = help {
-            prose.add_paragraph(0, StyleRole::Accent, &capitalised(help));
+            prose.add_paragraph(0, StyleRole::Accent, &english::capitalised(help));
         }
     }
     let advice = match entry.value {

@@ -15,9 +15,8 @@ use ratatui::layout::{
 };
 
 pub(super) use self::caption::caption;
-use crate::lab::Names;
+use crate::english;
 use crate::lab::session::diagram::Diagram;
-use crate::lab::text::node_steps::as_sentence;
 use crate::lab::text::statements;
 use crate::lab::text::values::ValueNames;
 use crate::oracles::display_names;
@@ -29,7 +28,6 @@ use crate::tui::screen_context::{Context, manual_offers, with_run_view};
 use crate::tui::views::view_inputs::{Drawn, Hit, Selection};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the index in `Session::waiting` of the message that the keys act on.
@@ -53,7 +51,7 @@ fn draw_header(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {
     };
     let [left, right] =
         Layout::horizontal([Fill(1), Length(mode.len() as u16)]).spacing(2).areas(area);
-    let name = capitalised(
+    let name = english::capitalised(
         lab.session()
             .custom_protocol()
             .map_or(scenario.protocol.entry().display_name(), |_| &lab.name),
@@ -144,7 +142,7 @@ pub(super) fn draw(
             let verdict_text = format!("VIOLATED: {}", names.guarantee);
             let reason = statements::of(lab.session(), finding, &ValueNames::of_run(lab.session()))
                 .statement;
-            let whole = format!("{verdict_text}. {}", as_sentence(&reason, &Names::default()));
+            let whole = format!("{verdict_text}. {}", english::sentence(&reason));
             canvas.put_first_fit(verdict, &[whole, verdict_text], StyleRole::Failure);
         }
         keys::draw(context, lab, footer, &mut canvas, drawn);

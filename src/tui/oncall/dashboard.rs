@@ -3,6 +3,7 @@
 use ratatui::layout::Rect;
 
 use super::{charts, controls, guide, node_table, text};
+use crate::english;
 use crate::oncall::guide::Advice;
 use crate::oncall::investigation::Dashboard;
 use crate::oncall::observe::alerts::ALERT_WINDOW;
@@ -14,7 +15,7 @@ use crate::tui::input::command::{Command, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::styled_row::{Row, count};
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The width from which the logs and the learner's steps are side by side.
@@ -83,7 +84,7 @@ pub(super) fn clock<'a>(frame: &Frame<'a, '_>, seen: &Dashboard) -> Row<'a> {
     let time = match seen.steps_left {
         0 if seen.has_overtime() => "time for repairs only".to_owned(),
         0 => "no time left".to_owned(),
-        left => format!("{} of {} left", count(left, "step"), format_exact(PROBE_TIME)),
+        left => format!("{} of {} left", english::count(left, "step"), format_exact(PROBE_TIME)),
     };
     row.say(StyleRole::Accent, time)
 }

@@ -4,6 +4,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::controls::CHARTS;
 use super::text::{self, Advice, Grade, Report, Verdict};
+use crate::english;
 use crate::tui::widgets::key_row;
 
 use crate::oncall::Class;
@@ -12,7 +13,7 @@ use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEVELS, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::styled_row::{Row, capitalised, padded};
+use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;
 
 /// The number of latest cases that the header counts.
@@ -143,7 +144,7 @@ fn recommendation<'a>(frame: &Frame<'a, '_>, report: &Report) -> Vec<Row<'a>> {
     for (number, Advice { purpose, action, reason }) in (1..).zip(&report.recommendation) {
         let label =
             frame.row().say(StyleRole::Contained, format!("{number} {}", padded(purpose, left)));
-        let action = capitalised(action) + ".";
+        let action = english::sentence(action);
         if label.width() + action.width() + 1 + reason.width() <= frame.width() {
             rows.push(
                 label.say(StyleRole::Title, action).say(StyleRole::Muted, format!(" {reason}")),

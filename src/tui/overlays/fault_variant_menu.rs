@@ -11,6 +11,7 @@ use ratatui::text::Span;
 use ratatui::widgets::{Block, BorderType, Widget};
 use unicode_width::UnicodeWidthStr;
 
+use crate::english;
 use crate::faults::{Class, TargetKind, Variant};
 use crate::narration::walkthrough::{Maxim, wording};
 use crate::sim::Address;
@@ -23,7 +24,7 @@ use crate::tui::views::view_inputs::{Drawn, Pane, Selection};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::drawing::clear_area;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top, wrapped};
-use crate::tui::widgets::styled_row::{capitalised, clip, first_fit};
+use crate::tui::widgets::styled_row::{clip, first_fit};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The columns that an item needs besides its title: the cursor, the letter and the gaps.
@@ -142,7 +143,7 @@ pub(crate) fn draw(
     if layout.has_maxim
         && let Some(maxim) = Maxim::of(class)
     {
-        let text = format!("{}.", capitalised(wording::maxim(maxim)));
+        let text = english::sentence(wording::maxim(maxim));
         canvas.paragraph(rest, StyleRole::Muted, &text);
     }
 }
@@ -213,7 +214,7 @@ fn border(
     target: Option<&str>,
     width: usize,
 ) -> Block<'static> {
-    let classes = action::classes(digit).map(Class::title).collect::<Vec<_>>().join(" or ");
+    let classes = english::list(action::classes(digit).map(Class::title), "or");
     let target = target.map(|target| format!("{target} ")).unwrap_or_default();
     let questions = [
         format!(" Which {classes} fault do you want to inject? {target}"),

@@ -3,6 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::english;
 use crate::faults::{self, Variant};
 use crate::lab::scenario::builtin;
 use crate::lab::{FaultStatus, Session, read_scenario};
@@ -14,7 +15,6 @@ use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::menu;
-use crate::tui::widgets::styled_row::capitalised;
 
 /// When the faults are injected into the new run. By then, every protocol serves requests.
 const INJECT_AT: Instant = Instant(2_000_000);
@@ -35,7 +35,7 @@ impl ProtocolMenu {
             let tour = Tour::find(entry.name);
             let [within, beyond] =
                 tour.map_or(["", ""], |it| [&*it.within.summary, &*it.beyond.summary]);
-            format!("{:<30}{within:<26}{beyond}", capitalised(entry.display_name()))
+            format!("{:<30}{within:<26}{beyond}", english::capitalised(entry.display_name()))
         });
         ProtocolMenu { protocol: None, items: items.collect(), selected: selected.unwrap_or(0) }
     }

@@ -1,11 +1,11 @@
 //! Lists the keys of the screen in front, for the help.
 
+use crate::english;
 use crate::tui::input::action::{Action, TALK_ACTIONS, TalkAction};
 use crate::tui::input::command::{ARROWS, CLASSES, Command, Scope};
 use crate::tui::screen_context::Context;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
-use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::{exercise, home};
 
 pub(super) struct HelpItem {
@@ -66,7 +66,7 @@ pub(super) fn of(context: &Context<'_>) -> Vec<HelpSection> {
             let mut own = section(OWN, lesson.locked().is_none().then_some(inject).as_slice());
             let (needed, optional) = exercise::screen::step_key_hints(context, lab, lesson);
             let item = |(keys, label): (String, String)| HelpItem {
-                says: format!("{}.", capitalised(&label)),
+                says: english::sentence(&label),
                 keys,
                 label,
                 is_idle: false,

@@ -16,6 +16,7 @@ use super::{
     Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_notice,
     draw_topology,
 };
+use crate::english;
 use crate::incidents::builtin_summaries::Incident;
 use crate::lab::text::fault_descriptions;
 use crate::lab::text::trace_record::{Tense, sentence};
@@ -67,7 +68,7 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
     if clock.since(there) > CATCH_UP_LAG {
         return format!("The other run is catching up: {} of {}.", instant(there), instant(clock));
     }
-    let events = styled_row::count(comparison.shared.events as usize, "event");
+    let events = english::count(comparison.shared.events, "event");
     let runs = match comparison.shared.ignored() {
         [] => "The runs".to_owned(),
         targets => run
@@ -422,7 +423,7 @@ fn totals_since(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
         latencies.into_iter().map(|(_, latency)| latency).max().unwrap_or_default()
     };
     let slowest = format_over_bound(slowest, summary.calls.promised);
-    let requests = |number: u32| styled_row::count(number as usize, "request");
+    let requests = |number: u32| english::count(number, "request");
     let counts = summary.assessment.counts_since(summary.since);
     let gave_up = fate(counts);
     match (counts.served(), counts.failed()) {

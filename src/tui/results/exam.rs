@@ -6,6 +6,7 @@ use ratatui::layout::Rect;
 use super::missed_case::MissedCase;
 use super::missed_decision::MissedDecision;
 use super::{Section, draw_frame, draw_sections, read_aloud};
+use crate::english;
 use crate::lessons::format::LessonStep;
 use crate::lessons::progress::Answer;
 use crate::lessons::tutor::Score;
@@ -23,7 +24,6 @@ use crate::tui::screen_context::startup_options::Options;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::scroll::PAGE_ROWS;
-use crate::tui::widgets::styled_row::{capitalised, count};
 
 const NAME: &str = "the exam's result";
 
@@ -163,7 +163,7 @@ impl ExamResult {
             vec![score_line(cases, "on-call cases"), score_line(decisions, "design decisions")];
         let mut sections = vec![self.verdict(), ("Score", scores)];
         if !self.missed.is_empty() {
-            let questions = count(self.missed.len(), "question");
+            let questions = english::count(self.missed.len(), "question");
             let text =
                 format!("{questions}. {key} shows each with its picture and the right answer.");
             sections.push(("Missed", vec![text]));
@@ -178,7 +178,7 @@ impl ExamResult {
         }
         let names = lessons::in_course_order(self.missed.iter().filter_map(Missed::lesson));
         if !names.is_empty() {
-            let labels = names.into_iter().map(|name| capitalised(&lessons::label(name)));
+            let labels = names.into_iter().map(|name| english::capitalised(&lessons::label(name)));
             sections.push(("To revisit", labels.collect()));
         }
         if let Some(LessonStep::End(end)) = self.exam.paper().beats.last() {

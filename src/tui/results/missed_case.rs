@@ -2,6 +2,7 @@
 
 use ratatui::layout::Rect;
 
+use crate::english;
 use crate::lessons::course::format::Panel;
 use crate::oncall::Class;
 use crate::oncall::case::Case;
@@ -14,7 +15,6 @@ use crate::tui::screen_context::Context;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::{self, Spans, draw_rows};
-use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
 /// From this height, there is room for the logs too.
@@ -54,7 +54,7 @@ impl MissedCase {
         let answer = &case.answers[0];
         let said = given.title();
         let mistake = if given == answer.class || Some(given) == answer.overlap {
-            format!("{} fits, but you named the wrong node.", capitalised(said))
+            format!("{} fits, but you named the wrong node.", english::capitalised(said))
         } else if answer.accepted().contains(&given) {
             // The saved answer has neither the node nor the probes.
             format!("You said {said}, but for the wrong node, or when it no longer fitted.")

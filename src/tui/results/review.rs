@@ -6,6 +6,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{Section, draw_frame, draw_sections, read_aloud};
+use crate::english;
 use crate::lessons;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::page;
@@ -13,7 +14,6 @@ use crate::tui::screen_context::Context;
 use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::styled_row::{capitalised, count};
 
 const TITLE: &str = "Review complete";
 const EPOCH: Date = date(1970, 1, 1);
@@ -39,7 +39,7 @@ impl ReviewResult {
             return Some("More questions are due today.".to_owned());
         }
         let date = EPOCH.checked_add(Span::new().try_days(day).ok()?).ok()?;
-        let days = count((day - self.today) as usize, "day");
+        let days = english::count(day - self.today, "day");
         Some(format!("In {days}, on {} (UTC).", date.strftime("%-d %B %Y")))
     }
 
@@ -47,7 +47,7 @@ impl ReviewResult {
         let mut missed = Vec::new();
         for (lesson, is_right) in &self.results {
             if !is_right {
-                missed.push(capitalised(&lessons::label(lesson)));
+                missed.push(english::capitalised(&lessons::label(lesson)));
             }
         }
         let asked = self.results.len();

@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 
 use super::startup_options::{EntryKind, HomeEntry, Start};
+use crate::english;
 use crate::incidents;
 use crate::lab::parse::name_lookup;
 use crate::lab::replay::{ReplayError, token};
 use crate::lab::run_source::SEED;
 use crate::lab::scenario::builtin;
-use crate::lab::text::typography::capitalised;
 use crate::lab::{Reopened, Replay, RunSource, read_scenario, write_ron};
 use crate::lessons::glossary::See;
 use crate::lessons::short_path::{self, Stop};
@@ -17,7 +17,6 @@ use crate::lessons::{LESSONS, LessonProgress};
 use crate::sim::script::directive::Payload;
 use crate::talks::Talk;
 use crate::tui::talk::presenter::Presenter;
-use crate::tui::widgets::styled_row::count;
 use crate::{lessons, talks};
 
 /// The name of the home screen entry that starts a review of the lesson questions that are due.
@@ -103,8 +102,8 @@ pub fn course(known: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<HomeE
         status.home_entry(name, text)
     });
     let due = lessons::review_plan::due(known, today).len();
-    let review =
-        (due > 0).then(|| lesson_entry(REVIEW_ENTRY, format!("{} due", count(due, "question"))));
+    let review = (due > 0)
+        .then(|| lesson_entry(REVIEW_ENTRY, format!("{} due", english::count(due, "question"))));
     review.into_iter().chain(lessons).collect()
 }
 
@@ -139,7 +138,7 @@ pub(crate) fn incident_title(name: &str) -> String {
     let title = file.and_then(|(_, text)| builtin::field(text, "title")?.split_once(','));
     match title.zip(name.rsplit_once('-')) {
         Some(((subject, _), (_, year))) => format!("{subject} {year}"),
-        None => capitalised(&name.replace('-', " ")),
+        None => english::capitalised(&name.replace('-', " ")),
     }
 }
 

@@ -1,19 +1,18 @@
 //! A table that compares the outcomes of several runs, one row each.
 
+use crate::english;
 use crate::incidents;
 use crate::incidents::IncidentRun;
 use crate::incidents::builtin_summaries::Incident;
 use crate::lab::Session;
 use crate::lab::assessment::State;
 use crate::sim::Instant;
-use crate::sim::event_and_timer_text::format_thousands;
 use crate::tui::overview::headline::Headline;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::talk_slides::Row;
 use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::assessment_text as text;
 use crate::tui::widgets::event_glyphs::{format_over_bound, span};
-use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Which columns the comparison table has. The choice depends on the kind of scenario, and must
@@ -100,8 +99,8 @@ fn request_cells(session: &Session) -> [(StyleRole, String); 2] {
     let style = if failed == 0 { StyleRole::Healthy } else { StyleRole::Failure };
     let share = format!(
         "{} of {}",
-        format_thousands(failed.into()),
-        format_thousands(counts.total().into())
+        english::thousands(failed.into()),
+        english::thousands(counts.total().into())
     );
     let succeeded = requests.newest(next).filter(|it| !it.status.is_failed());
     let slowest = succeeded.map(|request| request.latency).max();
@@ -148,11 +147,15 @@ fn outcome_cell(summary: &RunSummary<'_>) -> (StyleRole, String) {
         (_, 0, 0) => (StyleRole::Healthy, "all responses within the SLO".to_owned()),
         (_, 0, late) => {
             let slowest = format_over_bound(calls.slowest, calls.promised);
-            (StyleRole::Text, format!("{}, up to {slowest}", count(late, "slow request")))
+            (StyleRole::Text, format!("{}, up to {slowest}", english::count(late, "slow request")))
         }
         (_, failed, _) => (
             StyleRole::Failure,
-            format!("{failed} of {} {}", count(calls.ended, "request"), text::fate(counts)),
+            format!(
+                "{failed} of {} {}",
+                english::count(calls.ended, "request"),
+                text::fate(counts)
+            ),
         ),
     }
 }

@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use ratatui::layout::Size;
 
 use super::view_inputs::{RunView, ViewOptions};
+use crate::english;
 use crate::lab::session::outage_or_gray_failure;
 use crate::lab::session::outage_or_gray_failure::Outage;
 use crate::oracles::Subject;
@@ -17,7 +18,7 @@ use crate::sim::collections::Sort;
 use crate::sim::{Address, Instant, Span};
 use crate::tui::widgets::event_glyphs;
 use crate::tui::widgets::event_glyphs::group;
-use crate::tui::widgets::styled_row::{Row, count};
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum width at which the health table includes the columns of durations.
@@ -138,7 +139,7 @@ pub(super) fn node_rows<'a>(
     let lately = event_glyphs::format_exact(LATELY);
     let text = match users.all {
         0 => format!("no attempts in the last {lately}"),
-        all => format!("{} of {} failed ({lately})", users.bad, count(all as usize, "attempt")),
+        all => format!("{} of {} failed ({lately})", users.bad, english::count(all, "attempt")),
     };
     let mut row = Row::new(options.theme).say(StyleRole::Muted, " clients");
     row.tab(VALUE_COLUMN);
@@ -192,7 +193,7 @@ pub(super) fn monitor_rows<'a>(
     let (misses, within) = (spec.misses, event_glyphs::span(spec.within()));
     lines.push(pair(
         "unhealthy",
-        format!("after {} in a row ({within})", count(misses as usize, "failed probe")),
+        format!("after {} in a row ({within})", english::count(misses, "failed probe")),
     ));
     lines
 }

@@ -8,6 +8,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use super::{RECORDS_READ_MAX, draw_pane_border, found_so_far, is_selected, milestones_so_far};
+use crate::english;
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::{Kind, Milestone, MilestoneEvent, Session};
 use crate::oracles::Severity;
@@ -17,7 +18,7 @@ use crate::sim::{
     MessageClass, ProtocolEvent, Record, Role,
 };
 pub use crate::tui::widgets::event_glyphs::describe;
-use crate::tui::widgets::styled_row::{Row, count, rows};
+use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_glyphs, styled_row};
 
@@ -316,7 +317,10 @@ impl RoutineCounts {
         let mut row = Row::new(options.theme).say(StyleRole::Muted, format!("{:>9} ", self.at));
         if self.lost > 0 {
             let by = self.lost_by.map_or_else(String::new, |fault| format!(" by {fault}"));
-            row.add(StyleRole::Lost, format!("✗ {} dropped{by}  ", count(self.lost, "message")));
+            row.add(
+                StyleRole::Lost,
+                format!("✗ {} dropped{by}  ", english::count(self.lost, "message")),
+            );
         }
         if self.contained > 0 {
             let by = crate::mechanisms::title(self.contained_by);
@@ -334,7 +338,8 @@ impl RoutineCounts {
             (self.attempts, "repeated attempt"),
         ];
         let counted = counted.into_iter().filter(|(number, _)| *number > 0);
-        let counts: Vec<String> = counted.map(|(number, one)| count(number, one)).collect();
+        let counts: Vec<String> =
+            counted.map(|(number, one)| english::count(number, one)).collect();
         if !counts.is_empty() {
             let period = match self.at.since(self.oldest) {
                 Span::ZERO => String::new(),
@@ -343,16 +348,16 @@ impl RoutineCounts {
             let others = self.total() - self.lost - self.contained;
             let forms = [
                 format!("· {}{period}", counts.join(", ")),
-                format!("· {}{period}", count(others, "routine event")),
-                format!("· {}", count(others, "routine event")),
+                format!("· {}{period}", english::count(others, "routine event")),
+                format!("· {}", english::count(others, "routine event")),
             ];
             // Beside a loss, the routine events are not worth a second row.
             let fitting = forms.into_iter().find(|it| row.width() + it.width() <= width);
             row.add(StyleRole::Muted, fitting.unwrap_or_default());
         } else if self.calls > 0 {
-            row.add(StyleRole::Muted, format!("· {}", count(self.calls, "request")));
+            row.add(StyleRole::Muted, format!("· {}", english::count(self.calls, "request")));
         } else if self.lost + self.contained == 0 {
-            row.add(StyleRole::Muted, format!("· {}", count(self.timers, "timer")));
+            row.add(StyleRole::Muted, format!("· {}", english::count(self.timers, "timer")));
         }
         row
     }

@@ -5,6 +5,7 @@ use ratatui::layout::Rect;
 
 use super::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::{RECORDS_READ_MAX, is_selected};
+use crate::english;
 use crate::lab::text::message_label;
 use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::{
@@ -76,7 +77,7 @@ pub(crate) fn draw(
     if let Some(last) = left.get(fits).filter(|_| hidden > 0 || wires.is_empty()) {
         let text = match (hidden, fits) {
             (0, _) => "no messages in flight".to_owned(),
-            (hidden, 0) => format!("{} in flight", styled_row::count(hidden, "message")),
+            (hidden, 0) => format!("{} in flight", english::count(hidden, "message")),
             (hidden, _) => format!("and {hidden} more in flight"),
         };
         Row::new(options.theme).say(StyleRole::Muted, text).draw(*last, buf);
@@ -200,7 +201,7 @@ fn flight_row<'a>(
         .say(StyleRole::Text, format!(" {} ", flight.to));
     row.tab(track + 12);
     if number > 1 {
-        row.add(StyleRole::Text, format!("and {}: ", styled_row::count(number - 1, "other")));
+        row.add(StyleRole::Text, format!("and {}: ", english::count(number - 1, "other")));
     }
     let forms = [
         run.session.rename(&event_glyphs::message(&flight.detail)),

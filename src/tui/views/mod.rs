@@ -29,12 +29,11 @@ use super::widgets::theme::{StyleRole, Theme};
 #[doc(hidden)]
 pub use crate::compat::modules::tui_views::*;
 pub use crate::compat::moved::tui_views::*;
+use crate::english;
 use crate::lab::session::track_service_calls::Phase;
 use crate::lab::{Kind, Milestone, Session};
-use crate::oracles::finding::format_count;
 use crate::sim::EventId;
 use crate::sim::{CrashDurability, NodeSnapshot};
-use crate::tui::widgets::styled_row::capitalised;
 
 /// Maximum number of trace records that a view reads per frame. Older ones are ignored.
 pub(super) const RECORDS_READ_MAX: usize = 6_000;
@@ -119,15 +118,15 @@ pub(super) fn cluster_title(run: &RunView<'_>) -> String {
         let instances = run.scene.nodes.iter().filter(is_wanted).count();
         return format!(
             "{}, {}",
-            format_count(services, "service"),
-            format_count(instances, "instance")
+            english::count(services, "service"),
+            english::count(instances, "instance")
         );
     }
-    let name = capitalised(match run.session.custom_protocol() {
+    let name = english::capitalised(match run.session.custom_protocol() {
         Some(custom) => custom.name(),
         None => scenario.protocol.entry().display_name(),
     });
-    format!("{name}, {}", format_count(nodes, "node"))
+    format!("{name}, {}", english::count(nodes, "node"))
 }
 
 /// Returns whether a node's process is running, starting or on standby.

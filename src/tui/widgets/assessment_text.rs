@@ -2,6 +2,7 @@
 //!
 //! Each text comes in several lengths, longest first, so that a view can choose one that fits.
 
+use crate::english;
 use crate::incidents::builtin_summaries::Incident;
 use crate::lab::assessment::{
     AssessedFault, Assessment, Error, ErrorKind, Failure, FailureKind, FaultEffect, Noticed,
@@ -13,7 +14,7 @@ use crate::lab::text::fault_descriptions::names;
 use crate::lab::text::findings;
 use crate::oracles::display_names::{self, FailureClass};
 use crate::oracles::failures::durable;
-use crate::oracles::finding::{format_count, format_exact};
+use crate::oracles::finding::format_exact;
 use crate::oracles::{Finding, Severity};
 use crate::sim::{Address, Instant, Role, Span};
 
@@ -102,9 +103,8 @@ pub(crate) fn voters(run: &Assessment<'_>) -> Vec<String> {
 
 fn outage(run: &Assessment<'_>, outage: &Outage) -> Description {
     let running = [format!("{} of {} running", run.cluster.running, run.cluster.desired)];
-    let plural = |noun: &str, nodes: &[Address]| {
-        format!("{noun}{} down", if nodes.len() == 1 { "" } else { "s" })
-    };
+    let plural =
+        |noun: &str, nodes: &[Address]| format!("{} down", english::noun(nodes.len(), noun));
     let role = |role| run.session.scenario().protocol.entry().words.role(role);
     match outage {
         Outage::Total => Description::new("all nodes down", running),
@@ -142,7 +142,7 @@ fn direct(run: &Assessment<'_>, effect: FaultEffect, nodes: &[Address]) -> (&'st
         FaultEffect::ReplayedMessages => ("replayed messages", "from"),
         FaultEffect::WrongSettings => ("wrong settings in use", "on"),
         FaultEffect::ExtraLoad => {
-            let open = format_count(run.current.requests.open, "request");
+            let open = english::count(run.current.requests.open, "request");
             return ("excess load", format!("{open} open"));
         }
     };
@@ -177,7 +177,10 @@ pub(crate) fn failure(
             let reads = bad_reads(counts).filter(|_| properties::is_bad_read(finding));
             match reads {
                 Some(reads) => {
-                    vec![reads, format_count(counts.stale_reads + counts.wrong_reads, "wrong read")]
+                    vec![
+                        reads,
+                        english::count(counts.stale_reads + counts.wrong_reads, "wrong read"),
+                    ]
                 }
                 None => vec![format!("{full} at {}", when(run, finding.at)), full, short],
             }
@@ -188,14 +191,14 @@ pub(crate) fn failure(
             let slow =
                 if counts.slow > 0 { format!(", {} slow", counts.slow) } else { String::new() };
             vec![
-                format!("{failed} of {} {fate}{slow}", format_count(counts.total(), "request")),
-                format!("{} {fate}{slow}", format_count(failed, "request")),
+                format!("{failed} of {} {fate}{slow}", english::count(counts.total(), "request")),
+                format!("{} {fate}{slow}", english::count(failed, "request")),
                 format!("{failed} {fate}{slow}"),
                 format!("{failed} {fate}"),
             ]
         }
         FailureKind::Slow if counts.slow == 0 => vec![
-            format!("{} waiting for over {slo}", format_count(overdue, "request")),
+            format!("{} waiting for over {slo}", english::count(overdue, "request")),
             format!("{overdue} waiting over {slo}"),
         ],
         FailureKind::Slow if overdue > 0 => vec![
@@ -204,7 +207,7 @@ pub(crate) fn failure(
             format!("{} slow, {overdue} waiting", counts.slow),
         ],
         FailureKind::Slow => {
-            let slow = format_count(counts.slow, "request");
+            let slow = english::count(counts.slow, "request");
             vec![
                 format!("{slow} over the {slo} SLO"),
                 format!("{slow} over {slo}"),
@@ -227,7 +230,7 @@ pub(crate) fn class_title(class: Option<FailureClass>) -> &'static str {
 pub(crate) fn bad_reads(counts: Counts) -> Option<String> {
     let kinds = [(counts.stale_reads, "stale read"), (counts.wrong_reads, "corrupt read")];
     let kinds = kinds.into_iter().filter(|(count, _)| *count > 0);
-    let kinds: Vec<String> = kinds.map(|(count, noun)| format_count(count, noun)).collect();
+    let kinds: Vec<String> = kinds.map(|(count, noun)| english::count(count, noun)).collect();
     (!kinds.is_empty()).then(|| kinds.join(", "))
 }
 

@@ -9,7 +9,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::split_long_words::wide_breaks;
 use super::theme::{StyleRole, Theme};
-pub(crate) use crate::lab::text::typography::capitalised;
+use crate::english;
 use crate::sim::Instant;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::cells;
@@ -239,7 +239,7 @@ pub fn virtual_time(at: Instant) -> String {
 
 /// Formats a count with a singular or plural noun: `1 request`, `3 requests`.
 pub fn count(number: usize, one: &str) -> String {
-    if number == 1 { format!("1 {one}") } else { format!("{number} {one}s") }
+    english::count(number, one)
 }
 
 #[cfg(test)]

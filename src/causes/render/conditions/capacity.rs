@@ -6,15 +6,15 @@ use super::leaders_and_quorums::while_unavailable;
 use super::{Narrator, SentenceContext, SentenceWriter};
 use crate::causes::conditions::condition_kind::{Bottleneck, ConditionKind};
 use crate::causes::conditions::throughput::{Rates, most_overloaded};
+use crate::english;
 use crate::sim::Address;
-use crate::sim::event_and_timer_text::format_thousands;
 
 pub(super) const SENTENCES: &[SentenceWriter] = &[capacity_sentence];
 
 /// Rounds a measured rate to two significant digits.
 fn rounded(rate: u64) -> String {
     let unit = 10_u64.pow(rate.max(10).ilog10() - 1);
-    format_thousands((rate + unit / 2) / unit * unit)
+    english::thousands((rate + unit / 2) / unit * unit)
 }
 
 fn total(seconds: &[Rates], of: fn(&Rates) -> u32) -> u64 {

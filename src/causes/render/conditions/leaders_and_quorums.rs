@@ -3,8 +3,8 @@
 use super::{Narrator, SentenceContext, SentenceWriter, impairment_phrase, inflect};
 use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
+use crate::english;
 use crate::lab::scenario::{QuorumRule, TimeoutReaction};
-use crate::sim::event_and_timer_text::join_with_and;
 use crate::sim::{Address, Role};
 
 /// A quorum that is lost this many times is not described as if the first loss had lasted.
@@ -124,7 +124,7 @@ fn membership_sentence(_: &Narrator, it: &SentenceContext<'_>) -> Option<String>
     let SentenceContext { node, peer, .. } = it;
     Some(match &it.fact.kind {
         ConditionKind::DisjointConfigurations { own, other } => {
-            let (own, other) = (join_with_and(own, "and"), join_with_and(other, "and"));
+            let (own, other) = (english::list(own, "and"), english::list(other, "and"));
             format!(
                 "{node} counts {own} as members, and {peer} counts {other}, so their majorities \
                  need not overlap"
@@ -211,7 +211,7 @@ fn election_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<St
                 }
                 count => format!(
                     " with the {} of {}",
-                    if count == 1 { "vote" } else { "votes" },
+                    english::noun(count, "vote"),
                     narrator.format_nodes(voters.iter().copied())
                 ),
             };

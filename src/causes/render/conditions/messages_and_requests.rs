@@ -6,9 +6,10 @@ use std::collections::BTreeSet;
 use super::{LISTED_NODES_MAX, Narrator, SentenceContext, SentenceWriter, impairment_phrase};
 use crate::causes::conditions::condition_kind::{ConditionKind, Stay};
 use crate::causes::conditions::step::Step;
+use crate::english;
 use crate::lab::text::service_explanations::Edge;
 use crate::lab::text::{message_label, service_explanations};
-use crate::oracles::finding::{format_count, format_exact, format_rounded};
+use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::client::{ANSWER, CALL};
 use crate::sim::{Address, CorruptionSite, DropReason, InstanceEvent, LieKind};
 
@@ -170,7 +171,7 @@ fn call_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String
             format!("all workers of {} are busy, most of them waiting for {peer}", it.all_nodes)
         }
         ConditionKind::PoolWait { connections } => {
-            let size = format_count(*connections as usize, "connection");
+            let size = english::count(*connections, "connection");
             let each = if it.step.nodes().len() > 1 { " per instance" } else { "" };
             format!(
                 "requests at {} wait for the pool to {peer}, which has {size}{each}",

@@ -12,6 +12,7 @@ use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::Fact;
 use crate::causes::conditions::ending::{Counted, Ending};
 use crate::causes::conditions::step::Step;
+use crate::english;
 use crate::lab::Scenario;
 use crate::lab::scenario::{Characteristics, QuorumRule, ServiceGraph, TimeoutReaction};
 use crate::lab::text::service_explanations::Edge;
@@ -19,9 +20,8 @@ use crate::lab::text::values::ValueNames;
 use crate::oracles::client_harm::Harm;
 use crate::sim::DecisionKind;
 
-use crate::oracles::finding::format_count;
 use crate::oracles::{Finding, Severity, Subject, display_names};
-use crate::sim::event_and_timer_text::{join_with_and, note_text};
+use crate::sim::event_and_timer_text::note_text;
 use crate::sim::{Address, Terminology};
 
 /// Maximum number of nodes listed by name. The rest are "others".
@@ -157,14 +157,14 @@ fn describe_ending(kind: &ConditionKind, ending: Ending) -> String {
     };
     let total = match counted {
         Counted::Decisions(..) if count == 1 => return String::new(),
-        Counted::DroppedBy(fault) => format!("{fault} drops {}", format_count(count, "message")),
+        Counted::DroppedBy(fault) => format!("{fault} drops {}", english::count(count, "message")),
         Counted::DroppedBesidesProbes(fault) => {
-            format!("monitoring aside, {fault} drops {}", format_count(count, "message"))
+            format!("monitoring aside, {fault} drops {}", english::count(count, "message"))
         }
-        Counted::MissedBy(node) => format!("{node} misses {}", format_count(count, "message")),
-        Counted::Decisions(..) => format_count(count, "time"),
+        Counted::MissedBy(node) => format!("{node} misses {}", english::count(count, "message")),
+        Counted::Decisions(..) => english::count(count, "time"),
         Counted::FailedWritesRead => {
-            return format!(" ({} in the run)", format_count(count, "such write"));
+            return format!(" ({} in the run)", english::count(count, "such write"));
         }
     };
     format!(" ({total} in the run, the last at {last})")
@@ -408,7 +408,7 @@ impl Narrator {
             named.truncate(LISTED_NODES_MAX - 2);
             named.push("others".to_owned());
         }
-        join_with_and(&named, conjunction)
+        english::list(&named, conjunction)
     }
 
     fn whole_service(&self, nodes: &[Address]) -> Option<&str> {

@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 
 use super::fault_id;
 use super::text::{describe_losses, describe_requests, format_percent};
-use crate::cli::output::text_layout::{WIDTH, join_with_and, paragraph, wrap_hanging};
+use crate::cli::output::text_layout::{WIDTH, paragraph, wrap_hanging};
+use crate::english;
 use crate::experiments::audit::{Audit, Edge, Fault, FaultResult, Fix, SEEDS, SearchResult};
 use crate::lab::text::service_levels::describe_objective;
 use crate::sim::collections::Sort;
@@ -94,8 +95,8 @@ fn failed_optional(audit: &Audit, rows: &[NumberedRow]) -> String {
             "{} loses {} of requests{groups}, although {} {} optional.",
             name(audit, number, row.fault),
             format_percent(during.failed(), during),
-            join_with_and(&marks, "and"),
-            if marks.len() == 1 { "is" } else { "are" },
+            english::list(&marks, "and"),
+            english::agree(marks.len(), "is", "are"),
         );
         wrap_hanging("  - ", &text)
     };
@@ -135,7 +136,7 @@ fn caveats(audit: &Audit, rows: &[NumberedRow], fix: &Fix) -> String {
     let repeats = (!calls.is_empty()).then(|| {
         format!(
             "calls {} can then be repeated, and must be idempotent",
-            join_with_and(&calls, "and")
+            english::list(&calls, "and")
         )
     });
     let worse = rows.iter().filter_map(|(number, row)| {

@@ -8,11 +8,12 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use crate::cli::output::progress_line::set_task;
-use crate::cli::output::text_layout::{count, format_thousands, join_with_and, paragraph};
+use crate::cli::output::text_layout::paragraph;
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
     CliError, NOT_AS_EXPECTED, Result, launch_tui, print, print_json_line, resolve_run_argument,
 };
+use crate::english;
 use crate::experiments::audit::{
     Audit, AuditError, DURATION_MAX, Fault, FaultResult, Severity, Verdict,
 };
@@ -176,7 +177,7 @@ fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
     let mut known: Vec<&str> = faults.iter().map(|fault| service(&audit, *fault)).collect();
     known.dedup();
     if let Some(wrong) = args.service.iter().find(|name| !known.contains(&name.as_str())) {
-        let expected = join_with_and(&known, "or");
+        let expected = english::list(&known, "or");
         return Err(CliError::from(name_lookup::unknown("service", wrong, &expected, &known)));
     }
     if !args.service.is_empty() {
@@ -192,7 +193,7 @@ fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
 }
 
 fn rank(args: &Args, audit: &Audit, faults: &[Fault]) -> Result<Vec<FaultResult>> {
-    set_task(&format!("Trying {}", count(faults.len() as u64, "fault")));
+    set_task(&format!("Trying {}", english::count(faults.len(), "fault")));
     audit.rank(faults, threads()).map_err(|error| to_cli_error(args, error))
 }
 
@@ -202,7 +203,7 @@ fn threads() -> usize {
 
 fn to_cli_error(args: &Args, error: AuditError) -> CliError {
     let too_many = |subject: &str, events: u64, limit: u64, advice: &str| {
-        let (events, limit) = (format_thousands(events), format_thousands(limit));
+        let (events, limit) = (english::thousands(events), english::thousands(limit));
         format!(
             "is too heavy: {subject} would take about {events} events (messages and timers), and \
              the limit is {limit}; {advice}, or lower the request rates with --set"

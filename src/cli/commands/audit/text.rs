@@ -6,9 +6,8 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{fault_id, findings_text, service};
 use crate::cli::output::control_characters::single_line;
-use crate::cli::output::text_layout::{
-    WIDTH, count, join_with_and, padded, paragraph, wrap_hanging,
-};
+use crate::cli::output::text_layout::{WIDTH, padded, paragraph, wrap_hanging};
+use crate::english;
 use crate::experiments::audit::{Audit, FaultKind, FaultResult, Verdict};
 use crate::lab::scenario::slo::Objectives;
 use crate::lab::service_levels::{GroupServiceLevel, Indicator, ObjectiveResult, Recovery, Stats};
@@ -29,7 +28,7 @@ pub(super) fn ranking(audit: &Audit, rows: &[FaultResult]) -> String {
 
 pub(super) fn conclusions(audit: &Audit, rows: &[FaultResult]) -> String {
     let with = |verdict| rows.iter().filter(|row| row.verdict() == verdict).count();
-    let total = count(rows.len() as u64, "fault");
+    let total = english::count(rows.len(), "fault");
     let verdict = match (audit.verdict(rows), with(Verdict::Missed), with(Verdict::NotJudged)) {
         (Verdict::Met, ..) => format!("The SLO is met with each of the {total}."),
         (Verdict::NotJudged, ..) if rows.iter().any(|row| row.is_cut_short) => {
@@ -72,7 +71,7 @@ fn setup(audit: &Audit) -> String {
         text += &paragraph(&format!("Autoscalers get the first {settling} to settle."));
     }
     if let rare @ [_, ..] = &audit.rare_groups()[..] {
-        let names = join_with_and(rare, "and");
+        let names = english::list(rare, "and");
         text += &paragraph(&format!("Too few requests to judge reliably: {names}."));
     }
     text += if audit.has_default_slo {
@@ -90,7 +89,7 @@ fn setup(audit: &Audit) -> String {
     for (names, objectives) in targets {
         text += &wrap_hanging(
             "  ",
-            &format!("{} for {}", limits(objectives), join_with_and(&names, "and")),
+            &format!("{} for {}", limits(objectives), english::list(&names, "and")),
         );
     }
     if audit.baseline_misses.is_empty() {
@@ -202,7 +201,7 @@ fn notes(row: &FaultResult) -> String {
     if let [first, ..] = &row.spreads_to[..] {
         let groups =
             if *first == row.overall.name { &row.spreads_to[..1] } else { &row.spreads_to };
-        notes.push(format!("spreads to {}", join_with_and(groups, "and")));
+        notes.push(format!("spreads to {}", english::list(groups, "and")));
     }
     let unjudged = row.unjudged_objectives.first().filter(|_| row.missed_objectives.is_empty());
     notes.extend(unjudged.map(describe_objective));

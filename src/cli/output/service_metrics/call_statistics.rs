@@ -8,8 +8,9 @@ use std::fmt::{self, Display};
 use serde::{Serialize, Serializer};
 
 use super::round_to_tenths;
-use crate::cli::output::text_layout::{format_thousands, table};
+use crate::cli::output::text_layout::table;
 use crate::cli::output::trace_json::failure_id;
+use crate::english;
 use crate::lab::scenario::ServiceGraph;
 use crate::sim::collections::SmallMap;
 use crate::sim::{CallEvent, CallFailure, EventKind, Instant, MessageClass, Record, Span};
@@ -155,7 +156,7 @@ impl Traffic {
         count: impl Fn(&Dependency) -> u64,
     ) -> Option<Vec<String>> {
         let cell = |it: &Dependency| {
-            if count(it) > 0 { format_thousands(count(it)) } else { String::new() }
+            if count(it) > 0 { english::thousands(count(it)) } else { String::new() }
         };
         self.0.iter().any(|it| count(it) > 0).then(|| self.column(heading, cell))
     }
@@ -170,7 +171,7 @@ impl Display for Traffic {
             self.column(["", "calls"], |it| format!("{} → {}", it.from, it.to)),
             self.column(["baseline", "per s"], |it| format!("{:.1}", it.baseline)),
             self.column(["peak", "per s"], |it| format!("{:.1}", it.peak)),
-            self.column(["attempts", "sent"], |it| format_thousands(it.sent)),
+            self.column(["attempts", "sent"], |it| english::thousands(it.sent)),
         ];
         let reasons: BTreeSet<_> = self.0.iter().flat_map(|it| it.failures.keys()).collect();
         columns.extend(reasons.into_iter().filter_map(|why| {

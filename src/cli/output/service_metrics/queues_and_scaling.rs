@@ -5,7 +5,8 @@ use std::fmt::{self, Display};
 
 use serde::Serialize;
 
-use crate::cli::output::text_layout::{count, definitions, format_thousands};
+use crate::cli::output::text_layout::definitions;
+use crate::english;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::service_levels::percentile;
 use crate::oracles::finding::format_rounded;
@@ -144,10 +145,10 @@ impl Queue {
     fn describe(&self) -> String {
         let end = match self.drained_at_us {
             Some(at) => format!("drained at {}", format_seconds(at)),
-            None => format!("{} left at the end", format_thousands(self.backlog)),
+            None => format!("{} left at the end", english::thousands(self.backlog)),
         };
-        let (peak, at) = (format_thousands(self.peak_backlog), format_seconds(self.peak_at_us));
-        let messages = count(self.enqueued, "message");
+        let (peak, at) = (english::thousands(self.peak_backlog), format_seconds(self.peak_at_us));
+        let messages = english::count(self.enqueued, "message");
         let mut parts = vec![format!("{messages}; peak backlog {peak} at {at}, {end}")];
         parts.extend(self.age_p50_us.zip(self.age_p99_us).map(|(p50, p99)| {
             let [p50, p99] = [p50, p99].map(|age| format_rounded(Span(age)));
@@ -156,9 +157,11 @@ impl Queue {
         match self.redeliveries {
             0 => {}
             1 => parts.push("1 redelivery".to_owned()),
-            many => parts.push(format!("{} redeliveries", format_thousands(many))),
+            many => parts.push(format!("{} redeliveries", english::thousands(many))),
         }
-        parts.extend((self.dead_letters > 0).then(|| count(self.dead_letters, "dead letter")));
+        parts.extend(
+            (self.dead_letters > 0).then(|| english::count(self.dead_letters, "dead letter")),
+        );
         parts.join("; ")
     }
 }
@@ -176,16 +179,16 @@ fn describe_restarts(restarts: &[Restart]) -> String {
         [only] => format!("at {}", format_seconds(only.at_us)),
         [] => return String::new(),
     };
-    let restarts = count(restarts.len() as u64, "restart");
+    let restarts = english::count(restarts.len(), "restart");
     format!(
         "{restarts} of {} by the liveness probe, {period}",
-        count(instances.len() as u64, "instance")
+        english::count(instances.len(), "instance")
     )
 }
 
 fn describe_scaling(history: &[Scaling]) -> String {
     let describe = |(index, step): (usize, &Scaling)| match index {
-        0 => format!("{} at the start", count(step.replicas as u64, "replica")),
+        0 => format!("{} at the start", english::count(step.replicas, "replica")),
         _ => format!("{} at {}", step.replicas, format_seconds(step.at_us)),
     };
     let mut steps: Vec<String> = history.iter().enumerate().map(describe).collect();
@@ -212,7 +215,7 @@ impl Display for Operations {
             let each = self
                 .expired
                 .iter()
-                .map(|(name, it)| format!("{} at {name}", format_thousands(*it)));
+                .map(|(name, it)| format!("{} at {name}", english::thousands(*it)));
             let each = each.collect::<Vec<_>>().join(", ");
             rows.push(("expired", format!("requests dropped past their deadline: {each}")));
         }

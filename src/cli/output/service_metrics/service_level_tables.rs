@@ -1,7 +1,8 @@
 //! Tables of the service levels before, during and after the faults, and of the objectives.
 
 use crate::cli::output::control_characters::single_line;
-use crate::cli::output::text_layout::{count, format_thousands, paragraph, table};
+use crate::cli::output::text_layout::{paragraph, table};
+use crate::english;
 use crate::lab::service_levels::{
     GroupServiceLevel, Indicator, ObjectiveResult, RequestGroup, ServiceLevels, Stats, Status,
 };
@@ -64,7 +65,7 @@ pub(crate) fn phases_table(levels: &ServiceLevels) -> String {
     let mut columns = vec![
         column([String::new(), String::new()], &label),
         column(["requests".to_owned(), String::new()], &|it| {
-            format_thousands(it.whole_run.requests)
+            english::thousands(it.whole_run.requests)
         }),
         figure("success", |stats| stats.success_rate().map(percent)),
         figure("p50", |stats| stats.p50.map(format_rounded)),
@@ -77,7 +78,7 @@ pub(crate) fn phases_table(levels: &ServiceLevels) -> String {
         0 => String::new(),
         overdue => paragraph(&format!(
             "Counted as failed: {} in flight for much longer than usual.",
-            count(overdue, "request")
+            english::count(overdue, "request")
         )),
     };
     format!("\n{}{note}", table(&columns))
@@ -105,7 +106,7 @@ pub(crate) fn objectives_table(levels: &ServiceLevels, judgements: &[ObjectiveRe
         column("SLO", objective_name),
         column("target", target),
         column("measured", measured),
-        column("requests", |judgement| format_thousands(judgement.requests)),
+        column("requests", |judgement| english::thousands(judgement.requests)),
         column("result", result),
     ];
     let is_latency = |it: &ObjectiveResult| matches!(it.indicator, Indicator::P50 | Indicator::P99);

@@ -1,11 +1,12 @@
 //! The wordings that depend on more of a finding's evidence than the table's placeholders.
 
 use super::{BadRead, Context, Flaw, Said};
+use crate::english;
 use crate::lab::text::statements;
 use crate::oracles::Subject;
 use crate::oracles::finding_facts::{self, Evidence};
+use crate::sim::event_and_timer_text::note_text;
 use crate::sim::event_and_timer_text::short_serial;
-use crate::sim::event_and_timer_text::{format_thousands, note_text};
 use crate::sim::{Address, ClientReport, EventKind, Instant, Op, Outcome, ProtocolEvent, Record};
 
 pub(super) fn invented_value(evidence: &Evidence<'_>) -> Option<String> {
@@ -135,7 +136,7 @@ pub(super) fn corrupt_reads(context: &Context<'_>, usual: Said) -> Said {
     let reads = match session.requests().counts(Instant::ZERO, session.next_record()).wrong_reads {
         0 => return usual,
         1 => "1 read returns".to_owned(),
-        count => format!("{} reads return", format_thousands(count.into())),
+        count => format!("{} reads return", english::thousands(count.into())),
     };
     Said { sequel: Some((true, format!("{reads} a value that no client wrote"))), ..usual }
 }

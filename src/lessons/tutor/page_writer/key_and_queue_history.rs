@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PageWriter;
+use crate::english;
 use crate::lab::Session;
 use crate::lessons::conditions::predicate::Who;
 use crate::lessons::format::diagrams_and_metrics::LiveData;
@@ -48,7 +49,7 @@ impl PageWriter<'_> {
         else {
             return;
         };
-        let calls = if node.inbox == 1 { "request is waiting" } else { "requests are waiting" };
+        let calls = english::agree(node.inbox, "request is waiting", "requests are waiting");
         let text = format!("**{} {calls}** in the queue of {}.", node.inbox, node.address);
         self.blocks.push(Block::Text(text));
     }

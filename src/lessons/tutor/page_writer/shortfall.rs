@@ -1,11 +1,11 @@
 //! Says why an attempt at a task has not met its goal, from what the run shows so far.
 
 use super::PageWriter;
+use crate::english;
 use crate::lab::FaultStatus;
 use crate::lab::parse::translate_ron_errors::a;
 use crate::lessons::Predicate;
 use crate::oracles::client_harm::Harm;
-use crate::oracles::finding::format_count;
 use crate::oracles::{Signal, display_names};
 use crate::sim::{ClientReport, EventKind, Outcome, Span};
 
@@ -38,7 +38,7 @@ impl PageWriter<'_> {
                 })
             )
         });
-        let served = format!("{} succeeded", format_count(served.count(), "request"));
+        let served = format!("{} succeeded", english::count(served.count(), "request"));
         let is_latent = session.faults().last().is_some_and(|it| it.1 == FaultStatus::Dormant);
         Some(match findings.find(|finding| Harm::of(finding).is_some()) {
             Some(found) => {

@@ -1,11 +1,12 @@
 //! What has contained a fault, and what a defence has changed.
 
 use super::list;
+use crate::english;
 use crate::lab::Session;
 use crate::lab::text::findings::leader_title;
 use crate::mechanisms;
 use crate::narration::walkthrough::{Containment, Mechanism, Reading};
-use crate::oracles::finding::{format_count, format_rounded};
+use crate::oracles::finding::format_rounded;
 
 /// Words a containment so that it can follow the word "contained".
 pub(crate) fn containment(session: &Session, containment: &Containment) -> String {
@@ -51,7 +52,7 @@ pub(crate) fn reading(reading: Reading) -> String {
         Reading::NoAlarm => "the monitor raises no alarm".to_owned(),
         Reading::Voters { running: 0, .. } => "no node is left, so there is no quorum".to_owned(),
         Reading::Voters { running, needed } if running < needed => {
-            format!("the quorum is lost, with {} left", format_count(running, "node"))
+            format!("the quorum is lost, with {} left", english::count(running, "node"))
         }
         Reading::Voters { running, .. } => format!("{running} nodes are left: a quorum"),
         Reading::StepsDown(old, after) => {

@@ -1,6 +1,7 @@
 //! The sentence for each key event.
 
 use super::{doing, list};
+use crate::english;
 use crate::lab::Session;
 use crate::lab::assessment::{Leadership, properties};
 use crate::lab::text::values::ValueNames;
@@ -9,7 +10,7 @@ use crate::narration::walkthrough::fact::{Comeback, Defeat, Harm, Missed};
 use crate::narration::walkthrough::{Citation, Fact, KeyEvent};
 use crate::oracles::Finding;
 use crate::oracles::failures::durable;
-use crate::oracles::finding::{format_count, format_rounded};
+use crate::oracles::finding::format_rounded;
 use crate::sim::names::Name;
 use crate::sim::{Address, EventId, Span};
 
@@ -145,7 +146,7 @@ fn statement(session: &Session, event: &KeyEvent) -> String {
             format!("{who} hears no heartbeat from {leader}, so it stands for election")
         }
         F::Elected { loser, epoch, voters, after } => {
-            let votes = format_count(voters.len(), "vote");
+            let votes = english::count(voters.len(), "vote");
             let wins = format!("{who} wins {} {epoch} with {votes}", terms.epoch);
             match (loser, after) {
                 (None, Some(after)) => {
@@ -157,7 +158,7 @@ fn statement(session: &Session, event: &KeyEvent) -> String {
         F::RecoversLog { loser, epoch, promises, last } => format!(
             "{}{who} wins ballot {epoch}: {} report entries up to {last}",
             defeat(*loser, terms.epoch),
-            format_count(*promises, "promise")
+            english::count(*promises, "promise")
         ),
         F::StartsView { epoch } => {
             format!("a quorum asks for a new primary, so {who} starts view {epoch}")
@@ -259,7 +260,7 @@ fn statement(session: &Session, event: &KeyEvent) -> String {
             let [value, rival] = [value, rival].map(|it| session.names().text(*it));
             format!(
                 "{} certify {value}, and {rival} has too few",
-                format_count(voters.len(), "vote")
+                english::count(voters.len(), "vote")
             )
         }
         F::Decides { value, nodes } => {
@@ -353,7 +354,7 @@ fn statement(session: &Session, event: &KeyEvent) -> String {
         }
         F::GetsNoAck { member, helpers } => format!(
             "{who} gets no ack, even through {}, so it suspects {member}",
-            format_count(*helpers, "helper")
+            english::count(*helpers, "helper")
         ),
         F::SuspicionSpreads { member, nodes } => {
             format!("pings and acks spread the news: {nodes} members suspect {member}")
@@ -476,7 +477,7 @@ fn comeback(session: &Session, who: Address, how: Comeback, missed: Missed) -> S
         Missed::Outcome(node) if node == who => "still in doubt about a transaction".to_owned(),
         Missed::Outcome(node) => format!("while {node} is in doubt about a transaction"),
         Missed::Trust(peers) => {
-            format!("but is still suspected by {}", format_count(peers, "peer"))
+            format!("but is still suspected by {}", english::count(peers, "peer"))
         }
         Missed::Unknown => return format!("{who} {returns}"),
     };

@@ -12,6 +12,7 @@ pub(crate) use defences::{containment, reading};
 pub(crate) use events::sentence;
 pub(crate) use guarantees::{formal, verdict};
 
+use crate::english;
 use crate::lab::text::fault_descriptions;
 use crate::sim::Address;
 
@@ -23,5 +24,5 @@ fn list(nodes: &[Address]) -> String {
 
 /// Joins nodes and a regular verb: `n1 decides`, `n1 and n2 decide`.
 fn doing(nodes: &[Address], verb: &str) -> String {
-    format!("{} {verb}{}", list(nodes), if nodes.len() == 1 { "s" } else { "" })
+    format!("{} {verb}{}", list(nodes), english::agree(nodes.len(), "s", ""))
 }

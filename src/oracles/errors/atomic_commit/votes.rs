@@ -7,6 +7,7 @@ use imbl::OrdSet;
 use smallvec::SmallVec;
 
 use super::{format_transaction, subject};
+use crate::english;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subscriptions};
@@ -135,7 +136,7 @@ impl Votes {
             0 => None,
             missing => {
                 let t = format_transaction(transaction);
-                let missing = crate::oracles::finding::format_count(missing, "participant");
+                let missing = english::count(missing, "participant");
                 Some((format!("{who} committed {t}, on which {missing} had not voted"), vec![]))
             }
         }

@@ -11,8 +11,8 @@ use super::config_value_types::Named;
 use super::spec::{MeshSpec, NeedSpec, PartSpec, RepairsSpec};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_mesh_validate::*;
+use crate::english;
 use crate::protocols::InvalidSetting;
-use crate::sim::event_and_timer_text::{format_thousands, join_with_and};
 use crate::sim::{Address, Span};
 
 /// Maximum length of a name in a service graph file, in characters.
@@ -114,10 +114,11 @@ impl MeshSpec {
         let sources = self.parts.iter().filter(|(_, part)| part.calls.is_some()).count();
         let expected = "a service such as `\"users\": (rate: \"100/s\", depends_on: [\"web\"])`";
         require(sources > 0, &[], "no service generates requests", expected)?;
-        let message = format!("the graph has {} traffic sources", format_thousands(sources as u64));
+        let message =
+            format!("the graph has {} traffic sources", english::thousands(sources as u64));
         let expected = format!(
             "at most {}; one source can stand for many users",
-            format_thousands(SOURCES_MAX as u64)
+            english::thousands(SOURCES_MAX as u64)
         );
         require(sources <= SOURCES_MAX, &[], message, expected)?;
         // `kinds` lists the request types (such as `checkout`) that have their own call counts in
@@ -363,7 +364,7 @@ fn unknown_name_error(
 
 fn format_choices(names: &[&str]) -> String {
     let quoted: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
-    if quoted.is_empty() { "another service".to_owned() } else { join_with_and(&quoted, "or") }
+    if quoted.is_empty() { "another service".to_owned() } else { english::list(&quoted, "or") }
 }
 
 impl Named<PartSpec> {

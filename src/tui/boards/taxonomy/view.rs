@@ -8,9 +8,9 @@ use unicode_width::UnicodeWidthStr;
 
 use super::class_descriptions::{ClassDescription, NESTED_CLASS_COUNT, PROFILES};
 use super::{Taxonomy, protocols};
+use crate::english;
 use crate::experiments::tolerance::Strength;
 use crate::faults::Variant;
-use crate::lab::text::typography::capitalised;
 use crate::lessons::glossary::See;
 use crate::tui::boards;
 use crate::tui::boards::scrolling_table::Grid;
@@ -126,7 +126,7 @@ impl Taxonomy {
             format!(" {}: {} ", tolerance_cells::title(cell), cell.verdict.word())
         } else {
             describe(context, profile, inject, &mut prose, inner);
-            format!(" {} ", capitalised(&profile.term().name))
+            format!(" {} ", english::capitalised(&profile.term().name))
         };
         let block = Block::bordered().border_type(BorderType::Rounded).title(title);
         block.border_style(theme.ink(StyleRole::Active)).render(area, buf);

@@ -1,6 +1,7 @@
 //! The recommended response, and what is left to do after an incident, in words.
 
 use super::{action, names, truth};
+use crate::english;
 use crate::oncall::case::fault::{Fault, Home, Kind};
 use crate::oncall::case::situation::Situation;
 use crate::oncall::debrief::Debrief;
@@ -9,7 +10,6 @@ use crate::oncall::mitigation::{Action, Leftover};
 use crate::oncall::runbook::{Purpose, Step};
 use crate::oncall::system::VERSIONS;
 use crate::oncall::{Node, System};
-use crate::tui::widgets::styled_row::{capitalised, count};
 
 /// One recommended step.
 #[derive(Clone, Debug)]
@@ -74,7 +74,7 @@ fn step(situation: &Situation, step: Step) -> String {
 fn reason(situation: &Situation, step: Step) -> String {
     let fault = &situation.faults[step.fault];
     let text = match step.action {
-        Action::Escalate => return capitalised(truth::reason_to_escalate(fault)) + ".",
+        Action::Escalate => return english::sentence(truth::reason_to_escalate(fault)),
         Action::Shed => "It works at once, while the surge goes on.",
         Action::Remove(_) => "That works at once, and can be undone.",
         Action::RollBack => "The fault came with the deploy.",
@@ -108,7 +108,7 @@ pub(super) fn open(debrief: &Debrief) -> Open {
                 open.broken.push("Only a backup can restore erased data.".to_owned());
             }
             FollowUp::Broken(Leftover::OutOfService(node)) if node == out[0] => {
-                let verb = if out.len() == 1 { "is" } else { "are" };
+                let verb = english::agree(out.len(), "is", "are");
                 clauses.push(format!("{} {verb} out of service", names(system, &out)));
             }
             FollowUp::Broken(Leftover::OutOfService(_)) => {}
@@ -123,8 +123,8 @@ pub(super) fn open(debrief: &Debrief) -> Open {
             }
             FollowUp::WrongReads(reads) => open.broken.push(format!(
                 "Clients have read {}, and may have acted on {}.",
-                count(reads as usize, "wrong value"),
-                if reads == 1 { "it" } else { "them" }
+                english::count(reads, "wrong value"),
+                english::agree(reads, "it", "them")
             )),
             FollowUp::ForgedEntries(node) => open.broken.push(format!(
                 "The replicas' logs still hold values that {} forged.",
@@ -138,7 +138,7 @@ pub(super) fn open(debrief: &Debrief) -> Open {
     }
     if !clauses.is_empty() {
         let place = usize::from(all[0] == FollowUp::LostWrites);
-        open.broken.insert(place, capitalised(&clauses.join(", and ")) + ".");
+        open.broken.insert(place, english::sentence(&clauses.join(", and ")));
     }
     open
 }

@@ -1,6 +1,6 @@
 //! Says why healthy instances looked faulty.
 
-use super::list;
+use crate::english;
 use crate::oncall::bystander::{Bystander, Bystanders, DB_CAPACITY, Reason, Symptom};
 use crate::oncall::{Node, System};
 
@@ -74,7 +74,7 @@ fn briefly(system: System, bystander: &Bystander) -> String {
 }
 
 pub(super) fn of_packet_loss(system: System, bystanders: &Bystanders) -> Option<String> {
-    let nodes = list(bystanders.of_packet_loss.iter().map(|it| system.name(*it)), "and");
+    let nodes = english::list(bystanders.of_packet_loss.iter().map(|it| system.name(*it)), "and");
     (!nodes.is_empty()).then(|| {
         format!("Ordinary packet loss raised the p99 of {nodes}: with so few calls, one timeout is enough.")
     })

@@ -1,11 +1,11 @@
 //! The evidence in the debrief.
 
 use super::{latency, names, symptoms};
+use crate::english;
 use crate::oncall::System;
 use crate::oncall::evidence::Clue;
 use crate::oncall::observe::probe::MESSAGES;
 use crate::oncall::system::{USUAL_RATE, VERSIONS};
-use crate::tui::widgets::styled_row::count;
 
 #[expect(clippy::too_many_lines, reason = "it is a table with one sentence for each clue")]
 pub(super) fn clue(system: System, clue: &Clue) -> String {
@@ -61,7 +61,7 @@ pub(super) fn clue(system: System, clue: &Clue) -> String {
         Clue::WrongReadsOnly { node, count: reads } => format!(
             "{} passes its checks and stores the right data, but served {} in 4 s",
             name(node),
-            count(*reads as usize, "stale read")
+            english::count(*reads, "stale read")
         ),
         Clue::FailsRequests { node, responses } => format!(
             "{} answers pings, but fails {} of {MESSAGES} real requests",

@@ -1,12 +1,12 @@
 //! The mark for the diagnosis in words.
 
-use super::{clues, diagnosis, list, names, truth};
+use super::{clues, diagnosis, names, truth};
+use crate::english;
 use crate::oncall::case::Answer;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::marks::{Mark, Marked, Reason};
 
 use crate::oncall::{Class, System};
-use crate::tui::widgets::styled_row::capitalised;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Grade {
@@ -40,8 +40,8 @@ const fn meaning(class: Class) -> &'static str {
 
 fn reason(system: System, marked: &Marked, answer: &Answer) -> String {
     let Marked { given, mark, reason, .. } = marked;
-    let (said, means) = (capitalised(&diagnosis(system, *given)), meaning(given.class));
-    let (title, node) = (capitalised(given.class.title()), system.name(given.node));
+    let (said, means) = (english::capitalised(&diagnosis(system, *given)), meaning(given.class));
+    let (title, node) = (english::capitalised(given.class.title()), system.name(given.node));
     match (mark, reason) {
         (Mark::WrongNode, _) => format!(
             "{title} fits, as {means}. But it was {}, not {node}.",
@@ -76,8 +76,8 @@ fn alternatives(marked: &Marked) -> Option<String> {
     if marked.mark != Mark::Right || marked.accepted.len() < 2 {
         return None;
     }
-    let classes = list(marked.accepted.iter().map(|class| class.title()), "and");
-    Some(format!("{} are accepted, as each fits the evidence.", capitalised(&classes)))
+    let classes = english::list(marked.accepted.iter().map(|class| class.title()), "and");
+    Some(format!("{} are accepted, as each fits the evidence.", english::capitalised(&classes)))
 }
 
 pub(super) fn of_diagnosis(debrief: &Debrief) -> Option<Verdict> {

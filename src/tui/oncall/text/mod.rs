@@ -21,21 +21,15 @@ pub(crate) use self::symptoms::titles;
 pub(super) use self::symptoms::{logged, page, paged, source, steps, time};
 #[cfg(feature = "terminal")]
 pub(crate) use self::{report::Evidence, symptoms::alerts};
+use crate::english;
 use crate::oncall::history::History;
 use crate::oncall::investigation::Diagnosis;
 use crate::oncall::mitigation::Action;
 use crate::oncall::{Class, Node, System};
 use crate::sim::Span;
 
-/// Joins items as in "a, b and c".
-pub(crate) fn list<T: AsRef<str>>(items: impl IntoIterator<Item = T>, conjunction: &str) -> String {
-    let mut items: Vec<String> = items.into_iter().map(|it| it.as_ref().to_owned()).collect();
-    let last = items.pop().unwrap_or_default();
-    if items.is_empty() { last } else { format!("{} {conjunction} {last}", items.join(", ")) }
-}
-
 fn names(system: System, nodes: &[Node]) -> String {
-    list(nodes.iter().map(|node| system.name(*node)), "and")
+    english::list(nodes.iter().map(|node| system.name(*node)), "and")
 }
 
 /// Formats a latency. It is rounded up, so that a slow request never seems to meet the SLO.

@@ -2,7 +2,8 @@
 
 use super::advice::{self, Advice, Open};
 use super::marks::{self, Verdict};
-use super::{action, bystanders, clues, list, response, truth};
+use super::{action, bystanders, clues, response, truth};
+use crate::english;
 use crate::lab::Names;
 use crate::lab::assessment::{Assessment, Error, properties};
 
@@ -22,7 +23,6 @@ use crate::oracles::finding::{Subject, format_exact};
 use crate::sim::Instant;
 use crate::sim::collections::Sort;
 use crate::tui::widgets::assessment_text;
-use crate::tui::widgets::styled_row::{capitalised, count};
 
 /// The bad requests that background packet loss can cause in one case.
 const BACKGROUND_MAX: u32 = 7;
@@ -97,7 +97,7 @@ impl Report {
         let fault = |fault: &Fault| {
             format!(
                 "{}: {}.",
-                capitalised(fault.kind.class().title()),
+                english::capitalised(fault.kind.class().title()),
                 truth::situation(system, fault)
             )
         };
@@ -115,7 +115,7 @@ impl Report {
             number: case.number,
             diagnosis: marks::of_diagnosis(debrief),
             response: response::verdict(debrief),
-            names: capitalised(&list(
+            names: english::capitalised(&english::list(
                 case.situation.faults.iter().map(|it| truth::name(system, it)),
                 "and",
             )) + ".",
@@ -149,7 +149,7 @@ impl Report {
     /// Returns the recommended steps as one sentence.
     pub fn steps(&self) -> String {
         let steps: Vec<&str> = self.recommendation.iter().map(|it| it.action.as_str()).collect();
-        capitalised(&steps.join("; ")) + "."
+        english::sentence(&steps.join("; "))
     }
 
     pub fn follow_up(&self) -> Vec<String> {
@@ -173,7 +173,7 @@ impl Report {
 
 /// Names a fault, with the evidence that decided it.
 pub(crate) fn finding(system: System, fault: &Fault, answer: &Answer) -> String {
-    let name = capitalised(&truth::name(system, fault));
+    let name = english::capitalised(&truth::name(system, fault));
     let clue = clues::clue(system, &answer.finding.clue);
     if answer.twins.is_empty() || fault.nodes.len() > 1 {
         return format!("{name}: {clue}.");
@@ -220,7 +220,7 @@ fn errors(debrief: &Debrief) -> Vec<String> {
         let detail = text.details.first().filter(|_| !(error.is_over && is_lasting(error)));
         let detail = detail.map(|detail| format!(" ({detail})"));
         names
-            .tell(&format!("{}{}.", capitalised(&text.title), detail.unwrap_or_default()))
+            .tell(&format!("{}{}.", english::capitalised(&text.title), detail.unwrap_or_default()))
             .replace(&MONITOR.to_string(), "the monitor")
     };
     let errors: Vec<String> =
@@ -231,14 +231,14 @@ fn errors(debrief: &Debrief) -> Vec<String> {
 /// Says what clients saw. It names no class, because the classes describe nodes.
 fn failure(debrief: &Debrief) -> String {
     let traffic = debrief.telemetry.traffic_since(debrief.case.situation.onset);
-    let all = count(traffic.ended() as usize, "request");
+    let all = english::count(traffic.ended(), "request");
     if traffic.bad() <= BACKGROUND_MAX {
         let none = if traffic.bad() == 0 { "None" } else { "Next to none" };
         return format!("{none}: {} of {all} met the SLO.", traffic.ok);
     }
     let kinds = [(traffic.slow, "slow"), (traffic.failed, "failed"), (traffic.wrong, "wrong")];
     let counts = kinds.iter().filter(|(count, _)| *count > 0);
-    let counts = list(counts.map(|(count, what)| format!("{count} {what}")), "and");
+    let counts = english::list(counts.map(|(count, what)| format!("{count} {what}")), "and");
     format!("Clients saw {counts}, of {all} up to the decision.")
 }
 
@@ -249,7 +249,7 @@ fn evidence(debrief: &Debrief) -> Vec<Vec<Evidence>> {
         conclusion,
         is_decisive,
     };
-    let titles = |classes: &[Class]| list(classes.iter().map(|class| class.title()), "or");
+    let titles = |classes: &[Class]| english::list(classes.iter().map(|class| class.title()), "or");
     let mut all = Vec::new();
     for answer in &debrief.case.answers {
         let exclusions = answer.exclusions.iter();
@@ -272,8 +272,8 @@ fn decoys(debrief: &Debrief) -> Option<String> {
             .map(|(_, node)| format!("the earlier restart of {}", situation.system.name(node))),
         situation.spike.map(|_| "the earlier traffic spike".to_owned()),
     ];
-    let decoys = list(decoys.into_iter().flatten(), "and");
-    let faults = if situation.faults.len() == 1 { "fault" } else { "faults" };
+    let decoys = english::list(decoys.into_iter().flatten(), "and");
+    let faults = english::noun(situation.faults.len(), "fault");
     (!decoys.is_empty())
         .then(|| format!("Unrelated: {decoys}. A rerun without the {faults} raises no alert."))
 }

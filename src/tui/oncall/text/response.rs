@@ -1,7 +1,8 @@
 //! The mark for the response in words.
 
 use super::marks::{Grade, Verdict};
-use super::{action, list, names, truth};
+use super::{action, names, truth};
+use crate::english;
 use crate::oncall::case::fault::Kind;
 use crate::oncall::damage::Damage;
 use crate::oncall::debrief::Debrief;
@@ -11,7 +12,6 @@ use crate::oncall::response::Flaw;
 use crate::oncall::runbook::Purpose;
 use crate::oncall::scoring::Outcome;
 use crate::oncall::{Node, System};
-use crate::tui::widgets::styled_row::count;
 
 pub(super) fn verdict(debrief: &Debrief) -> Option<Verdict> {
     let (own, flaws) = debrief.comparison.own.zip(debrief.comparison.own_flaws())?;
@@ -31,7 +31,7 @@ pub(super) fn verdict(debrief: &Debrief) -> Option<Verdict> {
 }
 
 fn against(own: &Outcome, other: &Outcome, what: &str) -> String {
-    let bad = count(own.during as usize, "bad request");
+    let bad = english::count(own.during, "bad request");
     format!("Clients had {bad}, against {} {what}.", other.during)
 }
 
@@ -53,7 +53,7 @@ fn praise(debrief: &Debrief, index: usize) -> Vec<String> {
     }];
     let skipped = all.recommended.iter().filter(|it| it.purpose == Purpose::StopHarm);
     let skipped = skipped.filter(|it| !includes(&own.plan, it.action) && own.harms_more(best));
-    let first = list(skipped.map(|it| action(situation.system, it.action)), "and");
+    let first = english::list(skipped.map(|it| action(situation.system, it.action)), "and");
     sentences.extend(
         (!first.is_empty()).then(|| {
             format!("Next time, {first} first: the recommended steps cost {}.", best.during)
@@ -108,7 +108,7 @@ fn criticism(debrief: &Debrief, index: usize, flaws: &[Flaw]) -> Vec<String> {
 fn damage(system: System, damage: Damage) -> String {
     match damage {
         Damage::LostWrites(lost) => {
-            format!("The store lost {}.", count(lost, "acknowledged write"))
+            format!("The store lost {}.", english::count(lost, "acknowledged write"))
         }
         Damage::LostQuorum(node, stall) => {
             let time = match stall {
@@ -168,5 +168,5 @@ fn overdone(debrief: &Debrief, needless: &[Action]) -> String {
         System::Store => " A replacement erases a good copy of the data, and cannot be undone.",
         System::Services => " A replacement is slow, and cannot be undone.",
     };
-    format!("There was no need to {}.{why}", list(aimed.chain(others), "or"))
+    format!("There was no need to {}.{why}", english::list(aimed.chain(others), "or"))
 }

@@ -1,7 +1,8 @@
 //! The text of the dashboard: alerts, log lines and probe results.
 
-use super::{action, latency, list, names};
+use super::{action, latency, names};
 
+use crate::english;
 use crate::oncall::case::number::{CaseNumber, Level};
 use crate::oncall::investigation::{Dashboard, STEPS};
 use crate::oncall::mitigation::{Action, SHEDDING_TIME};
@@ -36,7 +37,11 @@ pub(crate) fn alerts(system: System, alerts: &[Alert]) -> String {
             let kinds =
                 [(traffic.slow, "slow"), (traffic.failed, "failed"), (traffic.wrong, "wrong")];
             let kinds = kinds.into_iter().filter(|(count, _)| *count > 0).map(|(_, kind)| kind);
-            format!("{}% of requests {}", traffic.bad() * 100 / traffic.ended(), list(kinds, "or"))
+            format!(
+                "{}% of requests {}",
+                traffic.bad() * 100 / traffic.ended(),
+                english::list(kinds, "or")
+            )
         }
         Alert::HealthChecks(nodes) => {
             format!("{} {} health checks", names(system, nodes), plural(nodes, "fails", "fail"))
@@ -208,7 +213,7 @@ pub(super) fn responses(all: Responses) -> String {
 
 fn comparison(system: System, result: &Comparison) -> String {
     let differing = result.differing.iter().map(|(node, count)| {
-        let entries = if *count == 1 { "entry" } else { "entries" };
+        let entries = english::agree(*count, "entry", "entries");
         format!("{} differs from the others in {count} log {entries}", system.name(*node))
     });
     let mut parts: Vec<String> = differing.collect();

@@ -1,6 +1,7 @@
 //! Describes the hidden faults, what cures them, and the faults that look the same.
 
-use super::{list, names};
+use super::names;
+use crate::english;
 use crate::oncall::case::Answer;
 use crate::oncall::case::fault::{Fault, Home, Kind, REBOOT_TIME};
 use crate::oncall::case::situation::Situation;
@@ -156,7 +157,7 @@ pub(super) fn lookalikes(system: System, fault: &Fault, answer: &Answer) -> Opti
             format!(
                 "When you arrived, the dashboard, logs and probes of {who} were the same as in a rerun with {}. Such \
                  an answer is right too, unless an action of yours had ruled it out.",
-                list(answer.twins.iter().map(twin), "or"),
+                english::list(answer.twins.iter().map(twin), "or"),
             )
         }),
     }

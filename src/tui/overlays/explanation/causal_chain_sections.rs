@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use crate::causes::{Chain, Step, explain_pending_request};
+use crate::english;
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::assessment::{AssessedFault, Assessment, Error, Failure, FailureKind, Requests};
 use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::narration::walkthrough::Verdict;
-use crate::oracles::finding::format_count;
 use crate::oracles::finding::{format_exact, format_over_bound};
 use crate::oracles::{Finding, Severity, display_names};
 use crate::sim::Instant;
@@ -183,7 +183,7 @@ pub(super) fn no_failure_line(lab: &Lab, is_contained: bool) -> Option<String> {
 /// Says that attempts timed out although no request has failed.
 fn attempts(run: &Assessment<'_>) -> Option<String> {
     let timeouts = run.current.requests.attempt_timeouts;
-    let attempts = format_count(timeouts, "attempt");
+    let attempts = english::count(timeouts, "attempt");
     (timeouts > 0)
         .then(|| format!("{attempts} timed out, but no client has given up on its request."))
 }

@@ -9,8 +9,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::causes::{CauseAnalysis, Progress};
-use crate::lab::Names;
-use crate::lab::text::node_steps::as_sentence;
+use crate::english;
 use crate::narration::walkthrough::Link;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::UP_DOWN;
@@ -55,7 +54,7 @@ fn closing_line(lab: &Lab, sentences: &[Sentence<'_>]) -> Option<String> {
     }
     let is_contained = sentences.iter().any(|sentence| sentence.link == Link::Containment);
     let text = causal_chain_sections::no_failure_line(lab, is_contained)?;
-    Some(as_sentence(&text, &Names::default()))
+    Some(english::sentence(&text))
 }
 
 /// Draws the sentences, and returns the row after them. `►` marks the deciding one.
@@ -178,7 +177,7 @@ pub(crate) fn draw(
     let guarantee = questions.open_recap().and_then(|recap| {
         if lab.attempt().is_some() { recap.verdict.as_ref() } else { recap.guarantee.as_ref() }
     });
-    let guarantee = guarantee.map(|text| (StyleRole::Muted, as_sentence(text, &Names::default())));
+    let guarantee = guarantee.map(|text| (StyleRole::Muted, english::sentence(text)));
     let closing = guarantee.into_iter().chain(conclusion(context, lab));
     let wrap =
         |(style, text)| spans::paragraph(style, &context.theme.tell(text), body.width.into());

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::partition::{Partition, Passes};
+use crate::english;
 use crate::faults::FaultSpec;
 use crate::lab::FaultStatus;
 use crate::lab::text::fault_descriptions::{failure_domain, names};
@@ -121,7 +122,7 @@ pub(super) fn note(run: &RunView<'_>) -> Option<Vec<String>> {
         ([side], _) => {
             let rest = all - side.len();
             let share = if side.len() > 1 && side.len() < rest { ", a minority," } else { "" };
-            let verb = if side.len() == 1 { "is" } else { "are" };
+            let verb = english::agree(side.len(), "is", "are");
             let short = format!("{} {verb} partitioned", list(side));
             let long = format!("{}{share} {verb} partitioned from the other {rest}", list(side));
             let confined = clients(run).filter(|client| {
@@ -153,7 +154,7 @@ fn cut_links(cuts: &BTreeSet<(Address, Address)>) -> Option<Vec<String>> {
         }
     };
     let links: Vec<String> = cuts.iter().filter_map(link).collect();
-    let count = crate::oracles::finding::format_count(links.len(), "link");
+    let count = english::count(links.len(), "link");
     let short = format!("{count} cut: {}.", links.join(", "));
     (!links.is_empty())
         .then(|| vec![format!("{short} All others work."), short, format!("{count} cut.")])

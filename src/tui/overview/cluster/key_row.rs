@@ -4,8 +4,8 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::{Frame, outsiders, steps};
+use crate::english;
 use crate::narration::shots::Topic;
-use crate::oracles::finding::format_count;
 use crate::sim::Address;
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::paragraphs::wrapped;
@@ -72,7 +72,7 @@ impl KeyRow {
         let omitted = match self.omitted {
             0 => [String::new(), String::new()],
             more => {
-                [format!("  +{}", format_count(more, "more message")), format!("  +{more} more")]
+                [format!("  +{}", english::count(more, "more message")), format!("  +{more} more")]
             }
         };
         let [long, short] = omitted.map(|text| vec![(StyleRole::Muted, text)]);

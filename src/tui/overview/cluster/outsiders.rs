@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use ratatui::layout::Size;
 
 use super::cited;
+use crate::english;
 use crate::faults::{self, FaultSpec};
 use crate::lab::FaultStatus;
 use crate::lab::assessment::{FaultEffect, properties};
 use crate::lab::session::outage_or_gray_failure::is_plain_outage;
 use crate::narration::shots::Topic;
 use crate::oracles::errors::{false_alarm, gray_failure};
-use crate::oracles::finding::format_count;
 use crate::oracles::{Operation, Subject};
 use crate::sim::collections::Sort;
 use crate::sim::{Address, EventKind, Op};
@@ -107,7 +107,7 @@ impl Clients {
         card.lines = lines.into_iter().map(|(_, line)| line).collect();
         let others = all.saturating_sub(BTreeSet::from_iter(&listed).len());
         if others > 0 {
-            let more = format!("+{}", format_count(others, "client"));
+            let more = format!("+{}", english::count(others, "client"));
             card.lines.push(vec![(StyleRole::Muted, more)]);
         }
         Clients { card, listed }

@@ -3,6 +3,7 @@
 //! It only grows until the topic changes, so it can be read while the messages move.
 
 use super::node_box::draining_bar;
+use crate::english;
 use crate::lab::text::fault_descriptions::names;
 use crate::narration::shots::Shot;
 use crate::sim::collections::Sort;
@@ -110,7 +111,7 @@ fn missing_quorum(summary: &RunSummary<'_>) -> Option<Spans> {
 }
 
 fn waits(who: &[Address], awaited: &str) -> Spans {
-    let verb = if who.len() == 1 { "waits" } else { "wait" };
+    let verb = english::agree(who.len(), "waits", "wait");
     vec![(StyleRole::Title, format!("{} {verb} for {awaited} ", names(who, NAMES_MAX)))]
 }
 

@@ -5,12 +5,13 @@ pub(crate) mod results;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::headline::Headline;
 use super::headline::walkthrough::verdict_word;
-use super::headline::{Headline, sentence};
 use super::illustration::Illustration;
 use super::side_by_side::{self, Lane, put_fitting};
 use super::summary::RunSummary;
 use super::{Controls, RowAllocator, draw_header, draw_key_hints, draw_notice, lane_chart};
+use crate::english;
 use crate::lab::Names;
 use crate::lab::assessment::{Assessment, State};
 use crate::lab::text::fault_descriptions::names;
@@ -86,7 +87,7 @@ impl Side {
             .record(event.record())
             .is_some_and(|record| record.at + session.hop() < self.moment.at);
         let preposition = if is_later { "By" } else { "At" };
-        format!("{preposition} {time}: {}", sentence(&wording::sentence(session, event)))
+        format!("{preposition} {time}: {}", english::sentence(&wording::sentence(session, event)))
     }
 
     /// Returns the word for the present state, unless that is a violation from before the fault.

@@ -1,11 +1,11 @@
 //! The two lines that say how the compared runs have fared.
 
+use crate::english;
 use crate::lab::assessment::Assessment;
 use crate::lab::session::request_log::Counts;
 use crate::narration::lab_experiments::Comparison;
 use crate::narration::walkthrough::{Outcome, Reading, Verdict, wording};
 use crate::oracles::client_harm::Harm;
-use crate::oracles::finding::format_count;
 
 /// The least number of further requests that have to suffer for that to be called a price.
 const PRICE_MIN: u64 = 10;
@@ -64,7 +64,7 @@ fn of_defence(runs: &[Assessment<'_>; 2], defence: &Comparison) -> Option<[Strin
     } else if defence.removes {
         let wrong = runs[1].current.requests.counts.wrong();
         if wrong > 0 {
-            lines[1] = format!("{}, with {}", lines[1], format_count(wrong, "wrong read"));
+            lines[1] = format!("{}, with {}", lines[1], english::count(wrong, "wrong read"));
         }
     } else {
         let drawback =

@@ -1,6 +1,7 @@
 //! Suggests what to try next: a question, and the key to press to find the answer.
 
 use super::activation_hint::{self, Advice};
+use crate::english;
 use crate::faults;
 use crate::faults::Target;
 use crate::faults::classes::gray;
@@ -16,7 +17,6 @@ use crate::sim::FaultId;
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::widgets::styled_row::capitalised;
 
 /// The faults to suggest, in order, as (number key that injects the failure class, prompt). A `#`
 /// in the prompt is replaced with the fault's target.
@@ -113,9 +113,10 @@ pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Ke
         (Some(TourStep::Activate(advice)), _) => {
             return activation_hint::hint(advice, selected, keymap);
         }
-        (Some(TourStep::Repair(Some(repair))), _) => {
-            (keymap.key(Action::Heal), format!("{}. What changes?", capitalised(&repair.does)))
-        }
+        (Some(TourStep::Repair(Some(repair))), _) => (
+            keymap.key(Action::Heal),
+            format!("{}. What changes?", english::capitalised(&repair.does)),
+        ),
         (Some(TourStep::Repair(None)), _) => {
             return untried_class(summary, selected, &|action| keymap.key(action));
         }

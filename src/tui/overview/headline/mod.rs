@@ -15,17 +15,16 @@ pub use violation_headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
 use super::summary::{RunSummary, quorum_counts};
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_headline::*;
+use crate::english;
 use crate::lab::assessment::{Assessment, FaultEffect, State, Symptom, properties};
 use crate::lab::text::fault_descriptions;
 use crate::oracles::errors::gray_failure;
 use crate::oracles::failures::windowed_slos::{SERVED, SLOWDOWN_KIND, WHOLE};
-use crate::oracles::finding::format_count;
 use crate::oracles::progress::{consensus_progress, metastable};
 use crate::oracles::{Finding, Severity};
 use crate::sim::Role;
 use crate::tui::widgets::assessment_text as text;
 use crate::tui::widgets::event_glyphs::span;
-use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
 /// A short status in large letters, such as "NO LEADER", and the two sentences that explain it.
@@ -148,7 +147,8 @@ fn explanation(summary: &RunSummary<'_>) -> [String; 2] {
     let run = &summary.assessment;
     // Beside an error or a failure, a fault would read as its cause. Only a rerun can say that.
     let only = |text: String| [text, String::new()];
-    let or_nothing = |text: Option<String>| text.map(|it| sentence(&it)).unwrap_or_default();
+    let or_nothing =
+        |text: Option<String>| text.map(|it| english::sentence(&it)).unwrap_or_default();
     let role = |role| summary.moment.words().role(role);
     let leading = run.cluster.leaders.first().map_or(Role::Leader, |(_, status)| status.role);
 
@@ -210,12 +210,8 @@ fn explanation(summary: &RunSummary<'_>) -> [String; 2] {
     }
 }
 
-pub(super) fn sentence(text: &str) -> String {
-    format!("{}.", capitalised(text.trim_end_matches('.')))
-}
-
 fn found(run: &Assessment<'_>, finding: &Finding) -> String {
-    sentence(&fault_descriptions::headline(&run.session.evidence(finding)))
+    english::sentence(&fault_descriptions::headline(&run.session.evidence(finding)))
 }
 
 fn meaning(run: &Assessment<'_>, finding: &Finding) -> String {
@@ -345,7 +341,7 @@ fn serving(summary: &RunSummary<'_>) -> [String; 2] {
         }
         (_, _, Some(fault)) if run.state != State::Recovered => return [fault, client_impact(run)],
         _ if run.cluster.only_detects => {
-            format!("{} running.", format_count(run.cluster.running, "node"))
+            format!("{} running.", english::count(run.cluster.running, "node"))
         }
         _ => client_impact(run),
     };
@@ -373,7 +369,7 @@ mod tests {
 
     #[test]
     fn node_names_stay_lowercase() {
-        assert_eq!(sentence("n1 crashed"), "n1 crashed.");
-        assert_eq!(sentence("zone a lost power"), "Zone a lost power.");
+        assert_eq!(english::sentence("n1 crashed"), "n1 crashed.");
+        assert_eq!(english::sentence("zone a lost power"), "Zone a lost power.");
     }
 }

@@ -1,12 +1,12 @@
 //! The headline's sentences about the fault and about requests.
 
-use super::{sentence, service_graph};
+use super::service_graph;
+use crate::english;
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::FaultStatus;
 use crate::lab::assessment::{Assessment, FailureKind, Symptom};
 use crate::lab::text::fault_descriptions;
-use crate::oracles::finding::format_count;
 use crate::sim::{Instant, Span};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::assessment_text as text;
@@ -21,7 +21,7 @@ pub(super) fn latest_fault(summary: &RunSummary<'_>) -> Option<String> {
     let is_restarted = matches!(spec, FaultSpec::CrashRecovery { .. })
         && fault.activated.is_some()
         && fault.targets.iter().all(|node| !run.cluster.crashed.contains(node));
-    Some(sentence(&match (fault.stage, fault.healed) {
+    Some(english::sentence(&match (fault.stage, fault.healed) {
         (_, Some(_)) if is_restarted => format!("{did}, then restarted"),
         (_, Some(_)) if summary.is_playing => format!("the {class} fault has ended"),
         (_, Some(at)) => format!("the {class} fault ended {}", ago(run, at)),
@@ -52,7 +52,7 @@ pub(super) fn noticed(run: &Assessment<'_>) -> Option<String> {
 pub(super) fn overload(run: &Assessment<'_>) -> String {
     match run.cluster.backlogs[..] {
         [(node, _)] => format!("{node} cannot keep up."),
-        ref several => format!("{} cannot keep up.", format_count(several.len(), "node")),
+        ref several => format!("{} cannot keep up.", english::count(several.len(), "node")),
     }
 }
 

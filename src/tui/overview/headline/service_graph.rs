@@ -1,7 +1,7 @@
 //! The headline's sentences for a service graph. They come from the measured service levels, so
 //! they agree with the service level table and `faultlab run`.
 
-use super::sentence;
+use crate::english;
 use crate::lab::assessment::{Assessment, Levels};
 use crate::lab::service_levels::RequestGroup;
 use crate::lab::text::service_levels as text;
@@ -27,7 +27,7 @@ pub(super) fn worst_impact(levels: &Levels) -> String {
     let (during, after, requests) = (level.during, level.after, text::group_name(level));
     let (all, overdue) = (during.requests + after.requests, during.overdue + after.overdue);
     let (failed, partial) = (during.failed() + after.failed(), during.partial + after.partial);
-    sentence(&match (level.before.p99, during.p99.max(after.p99)) {
+    english::sentence(&match (level.before.p99, during.p99.max(after.p99)) {
         _ if failed > 0 && failed == overdue => format!("{failed} of {all} {requests} got stuck"),
         _ if overdue > 0 => format!("{failed} of {all} {requests} failed or got stuck"),
         _ if failed > 0 => format!("{failed} of {all} {requests} failed"),

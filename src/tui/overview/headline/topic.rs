@@ -1,6 +1,7 @@
 //! The headline's sentence about the topic that the lab follows.
 
-use super::{Headline, sentence};
+use super::Headline;
+use crate::english;
 use crate::lab::session::diagram::{Body, FalseValue, Tone};
 use crate::lab::text::fault_descriptions::names;
 use crate::lab::trace_queries::topics;
@@ -109,7 +110,7 @@ pub(in crate::tui) fn told(summary: &RunSummary<'_>) -> Option<String> {
     };
     let nodes = names(who, NAMES_MAX);
     let member = if let Topic::Member(node) = topic { node } else { 0 };
-    Some(sentence(&match turn {
+    Some(english::sentence(&match turn {
         Turn::TimesOut(timer) if topic == Topic::Election => {
             format!("the {} expired at {nodes}, which started {name}", timer_title(timer))
         }

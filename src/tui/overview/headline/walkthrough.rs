@@ -1,6 +1,7 @@
 //! The headline while a walkthrough is told: its latest event, and in the end its verdict.
 
-use super::{Headline, dated, sentence};
+use super::{Headline, dated};
+use crate::english;
 use crate::faults;
 use crate::lab::assessment::{Assessment, FaultEffect, State};
 use crate::lab::text::fault_descriptions;
@@ -12,7 +13,10 @@ use crate::tui::widgets::theme::StyleRole;
 /// Words the first `count` events.
 fn events(summary: &RunSummary<'_>, walkthrough: &Walkthrough, count: usize) -> Vec<String> {
     let told = |(number, event)| {
-        format!("{number}. {}", sentence(&wording::sentence(summary.moment.session, event)))
+        format!(
+            "{number}. {}",
+            english::sentence(&wording::sentence(summary.moment.session, event))
+        )
     };
     (1..=count).zip(&walkthrough.events).map(told).collect()
 }
@@ -71,7 +75,7 @@ pub(super) fn due_verdict(run: &Assessment<'_>, usual: &Headline) -> Option<Head
     }
     let verdict = Verdict::of(run, None)?;
     let (word, ink) = verdict_word(run, verdict).filter(|(word, _)| *word != usual.word)?;
-    let says = [sentence(&wording::verdict(verdict)), String::new()];
+    let says = [english::sentence(&wording::verdict(verdict)), String::new()];
     Some(Headline { word: word.to_owned(), ink, says })
 }
 
@@ -159,7 +163,10 @@ fn opening(summary: &RunSummary<'_>, walkthrough: &Walkthrough) -> String {
         return format!("The {class} fault has ended.");
     }
     // The sentence stays until the first event, so it must not say that the fault has yet to act.
-    sentence(&fault_descriptions::broke(summary.moment.session, &walkthrough.occasion.fault))
+    english::sentence(&fault_descriptions::broke(
+        summary.moment.session,
+        &walkthrough.occasion.fault,
+    ))
 }
 
 /// Replaces a word that would be taken for the verdict, or come and go with single requests.
@@ -193,10 +200,10 @@ fn conclusion<'a>(
     if let Outcome::Unsafe(first) = verdict.outcome {
         verdict.outcome = Outcome::Unsafe(summary.subject.in_place_of(first));
     }
-    let mut text = sentence(&wording::verdict(verdict));
+    let mut text = english::sentence(&wording::verdict(verdict));
     if let Outcome::Unsafe(finding) | Outcome::AlreadyUnsafe(finding) = verdict.outcome {
         text = dated(summary, finding, &text);
     }
     let remark = wording::remark(run, walkthrough, verdict, summary.subject.is_cleared);
-    [text, remark.map(|remark| sentence(&remark)).unwrap_or_default()]
+    [text, remark.map(|remark| english::sentence(&remark)).unwrap_or_default()]
 }

@@ -1,10 +1,10 @@
 //! Words what reruns have shown about a fault.
 
 use crate::causes::attribution::{Blame, Effect, Fate, Share};
+use crate::english;
 use crate::lab::assessment::properties;
 use crate::lab::session::request_log::Counts;
 use crate::oracles::display_names;
-use crate::oracles::finding::format_count;
 use crate::sim::FaultId;
 use crate::tui::widgets::assessment_text::class_title;
 
@@ -23,17 +23,17 @@ fn amount(Share { effect, drop, sure }: Share, counts: Counts) -> [String; 2] {
         }
         Effect::Requests(Fate::Corrupt) => {
             let count = at_most(counts.wrong_reads);
-            [format_count(count, "corrupt read"), format!("{count} corrupt")]
+            [english::count(count, "corrupt read"), format!("{count} corrupt")]
         }
         Effect::Requests(Fate::Stale) => {
             let count = at_most(counts.stale_reads);
-            [format_count(count, "stale read"), format!("{count} stale")]
+            [english::count(count, "stale read"), format!("{count} stale")]
         }
         Effect::Requests(Fate::Failed) => {
             let (count, all) = (at_most(counts.failed()), counts.failed());
             let long = match () {
-                () if counts.timed_out == all => format_count(count, "timeout"),
-                () if counts.rejected == all => format_count(count, "rejection"),
+                () if counts.timed_out == all => english::count(count, "timeout"),
+                () if counts.rejected == all => english::count(count, "rejection"),
                 () => format!("{count} failed"),
             };
             [long, format!("{count} failed")]

@@ -2,6 +2,7 @@
 
 use super::marks;
 use crate::causes::attribution::Blame;
+use crate::english;
 use crate::faults;
 use crate::lab::FaultStatus;
 use crate::lab::assessment::{
@@ -11,13 +12,11 @@ use crate::lab::session::request_log::Counts;
 use crate::lab::text::fault_descriptions::{fault_name, names};
 use crate::oracles::Finding;
 use crate::oracles::display_names::{self, FailureClass};
-use crate::oracles::finding::format_count;
 use crate::sim::collections::Sort;
 use crate::sim::{EventId, Instant};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::assessment_text as text;
 use crate::tui::widgets::event_glyphs::planned;
-use crate::tui::widgets::styled_row::capitalised;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Row {
@@ -151,7 +150,7 @@ fn shared_notes(own: &Row, others: &[Row]) -> Vec<String> {
         notes.push(format!("{own_note}+{}{rest}", listed.join(", ")));
     }
     notes.extend(own.notes.iter().cloned());
-    notes.push(format!("and {}", format_count(others.len(), "other kind")));
+    notes.push(format!("and {}", english::count(others.len(), "other kind")));
     notes
 }
 
@@ -181,7 +180,7 @@ fn faults(summary: &RunSummary<'_>, count: usize) -> Vec<Row> {
         let ids = all[..older.len()].iter().map(|it| it.fault.id);
         let blames: Vec<_> = ids.map(|id| (id, summary.blames.get(&id))).collect();
         let listed = blames.iter().map(|it| it.0.to_string()).collect::<Vec<_>>().join(", ");
-        let number = format_count(older.len(), "fault");
+        let number = english::count(older.len(), "fault");
         let together = Row {
             labels: vec![format!("{number}: {listed}"), number],
             notes: marks::of_several(&blames, request_counts(summary)),
@@ -252,7 +251,7 @@ fn errors(summary: &RunSummary<'_>) -> Vec<Row> {
             }
             _ => Vec::new(),
         };
-        let (labels, counted) = (vec![capitalised(&name)], name.clone());
+        let (labels, counted) = (vec![english::capitalised(&name)], name.clone());
         let event = what.finding().map(|it| it.event);
         rows.push(Row { labels, bars, notes, event, name, counted, ..Row::default() });
     }
@@ -285,9 +284,9 @@ fn failure(summary: &RunSummary<'_>, Lane { what, bars }: Lane<Failure<'_>>) -> 
     let (notes, counted) = match count {
         0 => (Vec::new(), name.to_owned()),
         _ if matches!(what.kind, FailureKind::Violation(_) | FailureKind::ForgedReads) => {
-            (vec![format_count(count, noun), count.to_string()], format_count(count, name))
+            (vec![english::count(count, noun), count.to_string()], english::count(count, name))
         }
-        _ => (vec![format_count(count, noun), count.to_string()], format!("{count} {name}")),
+        _ => (vec![english::count(count, noun), count.to_string()], format!("{count} {name}")),
     };
     let class = match what.class() {
         Some(FailureClass::Value) => "Value",
@@ -296,7 +295,7 @@ fn failure(summary: &RunSummary<'_>, Lane { what, bars }: Lane<Failure<'_>>) -> 
         None => "Liveness",
     };
     Row {
-        labels: vec![format!("{class}: {name}"), capitalised(name), class.to_owned()],
+        labels: vec![format!("{class}: {name}"), english::capitalised(name), class.to_owned()],
         bars,
         notes,
         name: name.to_owned(),

@@ -4,7 +4,7 @@ use ratatui::layout::{Margin, Rect, Size};
 use unicode_width::UnicodeWidthStr;
 
 use super::service_and_edge_health::{Instance, InstanceStatus, Service};
-use crate::oracles::finding::format_count;
+use crate::english;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::StyleRole;
@@ -231,7 +231,7 @@ fn lines(service: &Service) -> Vec<Line> {
             .map(count),
     );
     if service.restarts > 0 {
-        lines.push((StyleRole::Error, vec![format_count(service.restarts, "restart")]));
+        lines.push((StyleRole::Error, vec![english::count(service.restarts, "restart")]));
     }
     let style = if service.is_saturated() { StyleRole::Error } else { StyleRole::Muted };
     let usage = |word: &str, (used, of): (u64, u64)| {

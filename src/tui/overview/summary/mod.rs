@@ -11,6 +11,7 @@ use super::footer::next_step_hint::TourStep;
 use crate::causes::attribution::Blames;
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_summary::*;
+use crate::english;
 use crate::faults::Target;
 use crate::lab::assessment::{self, AssessedFault, Assessment, ErrorKind, WAITING_MIN, properties};
 use crate::lab::session::diagram::Diagram;
@@ -23,7 +24,6 @@ use crate::narration::subject::Subject;
 use crate::narration::walkthrough::Citation;
 use crate::oracles::Finding;
 
-use crate::oracles::finding::format_count;
 use crate::sim::{Address, FaultId, Instant, NodeSnapshot, ProcessState, Role, Span};
 use crate::tui::views::phase;
 use crate::tui::views::view_inputs::RunView;
@@ -261,7 +261,7 @@ impl<'a> RunSummary<'a> {
         let hit = nodes.filter(|node| targets.unwrap_or_default().contains(&node.address));
         match hit.map(|node| node.unsynced as usize).sum() {
             0 => "none pending now".to_owned(),
-            pending => format!("{} pending", format_count(pending, "write")),
+            pending => format!("{} pending", english::count(pending, "write")),
         }
     }
 

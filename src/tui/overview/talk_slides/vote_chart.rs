@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use super::Row;
 use super::caption::{Card, PREFIX_WIDTH, draw_row};
-use crate::oracles::finding::format_count;
+use crate::english;
 use crate::talks::Votes;
 use crate::talks::audience_votes::{answer_letter, scaled_share, total};
 use crate::tui::overview::RowAllocator;
@@ -82,7 +82,7 @@ pub(super) fn draw(
 /// discussion.
 fn legend(votes: &Votes) -> Row {
     let [first, latest] =
-        [&votes.first[..], votes.latest()].map(|t| format_count(total(t), "vote"));
+        [&votes.first[..], votes.latest()].map(|t| english::count(total(t), "vote"));
     if !votes.are_both_in() {
         return vec![(StyleRole::Muted, latest)];
     }

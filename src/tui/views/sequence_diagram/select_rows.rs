@@ -8,12 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::build_rows::{DiagramRow, Part, RowContent};
 use super::row_priority::Priority;
 use super::trace_window::TraceWindow;
+use crate::english;
 use crate::lab::scenario::message_facts::Purpose;
 use crate::sim::client::{ANSWER, PING};
 use crate::sim::collections::Sort;
 use crate::sim::{ClientReport, EventId, EventKind, Instant, ProcessState, Record, Span};
 use crate::tui::widgets::event_glyphs::span;
-use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum diagram height at which blank lines are inserted between groups of related rows.
@@ -121,11 +121,11 @@ impl Fold {
                 },
                 RowContent::LocalEvent(_) | RowContent::Annotation(_) => continue,
             };
-            kinds[kind].1 += 1;
+            kinds[kind].1 += 1_usize;
         }
         match kinds.into_iter().find(|(_, number)| *number > 0) {
             None => format!("{lasted} later"),
-            Some((one, number)) => format!("{lasted}: {}", count(number, one)),
+            Some((one, number)) => format!("{lasted}: {}", english::count(number, one)),
         }
     }
 }

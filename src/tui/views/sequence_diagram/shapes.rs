@@ -5,6 +5,7 @@ use super::captions;
 use super::columns::{Column, Columns};
 use super::select_rows::Line;
 use super::trace_window::TraceWindow;
+use crate::english;
 use crate::lab::trace_queries::exchanges::What;
 use crate::lab::trace_queries::node_states::{Lasting, StateHistory};
 use crate::lab::trace_queries::pair_sends_and_deliveries::{self as paths, MessagePath};
@@ -12,7 +13,6 @@ use crate::sim::{Address, ClientReport, EventId, EventKind, ProtocolEvent, Recor
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::views::{lifelines, message_chart};
 use crate::tui::widgets::sequence::{Emphasis, End, Fate, Leg, Lifeline, Row, Sequence, Shape};
-use crate::tui::widgets::styled_row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Heads a node's lifeline as of the end of the diagram. Of the past, only its bar is known.
@@ -115,7 +115,7 @@ pub(super) fn read(
             Column::Clients(_) => Lifeline::named("clients".to_owned()),
             Column::Monitors => Lifeline::named("monitor".to_owned()),
             Column::Node(node) => heading(window, history, *node),
-            Column::Others(left) => Lifeline::named(styled_row::count(*left, "other")),
+            Column::Others(left) => Lifeline::named(english::count(*left, "other")),
         };
         let is_selected = column.member().is_some_and(|who| selected == Selection::Member(who));
         Lifeline { ink: if is_selected { StyleRole::Selection } else { plain.ink }, ..plain }

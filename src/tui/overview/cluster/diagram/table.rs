@@ -5,8 +5,8 @@ use unicode_width::UnicodeWidthStr;
 
 use super::super::Frame;
 use super::style;
+use crate::english;
 use crate::lab::session::diagram::{Cell, Table};
-use crate::oracles::finding::format_count;
 use crate::sim::ProcessState;
 use crate::tui::overview::RowAllocator;
 use crate::tui::widgets::spans::Spans;
@@ -133,8 +133,8 @@ pub(in super::super) fn draw(table: &Table, stands_alone: bool, area: Rect, fram
     }
     let hidden = places.iter().filter(|place| place.is_none()).count();
     if hidden > 0 && usize::from(rows.remaining.height) > table.rows.len() {
-        let note = format!("A wider screen shows {}.", format_count(hidden, "more column"));
-        let short = format!("and {}", format_count(hidden, "more column"));
+        let note = format!("A wider screen shows {}.", english::count(hidden, "more column"));
+        let short = format!("and {}", english::count(hidden, "more column"));
         frame.canvas.put_first_fit(rows.bottom(1), &[note, short], StyleRole::Muted);
     }
     let nodes = &frame.summary.moment.scene.nodes;

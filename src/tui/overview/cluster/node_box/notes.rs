@@ -1,9 +1,9 @@
 //! The lines of a node's card that appear only when something is unusual.
 
 use super::{Nodes, append_right, first_fitting};
+use crate::english;
 use crate::lab::assessment::{BACKLOG_MIN, FaultEffect};
 use crate::oracles::Subject;
-use crate::oracles::finding::format_count;
 use crate::sim::{EventKind, Instant, NodeSnapshot, ProcessState, Role};
 use crate::tui::widgets::event_glyphs::span;
 use crate::tui::widgets::spans::Spans;
@@ -35,7 +35,7 @@ impl Nodes<'_> {
         let frontier = self.diagram?.frontier.as_ref().filter(|_| node.life == ProcessState::Up)?;
         let lag = *frontier.lags.get(node.address.index()).filter(|it| **it > 0)?;
         let wordings =
-            [format_count(lag, frontier.unit), lag.to_string()].map(|it| format!("{it} behind"));
+            [english::count(lag, frontier.unit), lag.to_string()].map(|it| format!("{it} behind"));
         // In a healthy cluster too, one node is the last to decide.
         let style = if lag > 1 { StyleRole::Error } else { StyleRole::Text };
         first_fitting(&[&wordings[0], &wordings[1]], room, style)
@@ -93,7 +93,7 @@ impl Nodes<'_> {
         if self.fault(node).map(FaultEffect::from_fault) == Some(FaultEffect::PendingWrites)
             && node.unsynced > 0
         {
-            let writes = format_count(node.unsynced, "write");
+            let writes = english::count(node.unsynced, "write");
             note(
                 &[&format!("{writes} pending"), &format!("{} pending", node.unsynced)],
                 StyleRole::Error,

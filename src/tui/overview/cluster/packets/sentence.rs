@@ -3,6 +3,7 @@
 use super::super::Frame;
 use super::exchange::Exchange;
 use super::look::{Look, Trouble};
+use crate::english;
 use crate::lab::text::fault_descriptions::names;
 use crate::sim::{Address, ProcessState};
 
@@ -39,7 +40,7 @@ pub(super) fn of(frame: &Frame<'_>, exchange: &Exchange, recent: &[Look]) -> Opt
     };
     let first = match &parts[..] {
         [(name, nodes)] if !exchange.is_outgoing => {
-            let verb = if nodes.len() == 1 { "sends" } else { "send" };
+            let verb = english::agree(nodes.len(), "sends", "send");
             format!("{} {verb} \"{name}\" to {hub}.", names(nodes, NAMES_MAX))
         }
         _ => format!("{hub} {verb} {}.", parts.iter().map(part).collect::<Vec<_>>().join(", and ")),
