@@ -59,7 +59,7 @@ pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buf
         draw_too_small(&state.theme, area, buf);
         return drawn;
     }
-    if state.show.as_ref().is_some_and(|show| show.is_blank) {
+    if state.presenter().is_some_and(|show| show.is_blank) {
         buf.set_style(area, Style::reset().bg(Color::Black));
         return drawn;
     }
@@ -195,10 +195,10 @@ fn draw_too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
 }
 
 fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    if !matches!(state.over, None | Some(Overlay::Board(_) | Overlay::Why)) {
+    if !matches!(state.overlay(), None | Some(Overlay::Board(_) | Overlay::Why)) {
         drawn.rows.clear();
     }
-    match &state.over {
+    match state.overlay() {
         None | Some(Overlay::Board(_) | Overlay::Why) => {}
         Some(Overlay::Help(scroll)) => {
             help::draw(&state.context(), state.app().help.as_ref(), *scroll, area, buf);
@@ -260,7 +260,7 @@ fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
         (Some(toast), _) => Some((toast.text.as_str(), StyleRole::Accent)),
         // The events have the same news, so it can be left out instead of being cut.
         (None, Some(lab)) if !is_page => {
-            Some((lab.news.text.as_str(), lab.news.ink)).filter(|(text, _)| {
+            Some((lab.status_line().text.as_str(), lab.status_line().ink)).filter(|(text, _)| {
                 wrapped(&theme.tell(*text), area.width.into()).len() <= rows.into()
             })
         }
@@ -320,7 +320,7 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
                 .map(|player| player.incident.describe_period());
             let in_utc = period.map(|period| format!("Go to which time? From {period}."));
             let answers =
-                state.show.as_ref().filter(|_| *ask == Ask::Hands).map(|s| s.answer_count());
+                state.presenter().filter(|_| *ask == Ask::Hands).map(|s| s.answer_count());
             let question = in_utc.or(answers.map(audience_votes::prompt));
             prose.add_paragraph(
                 0,
@@ -382,7 +382,7 @@ fn leave_question(state: &State, action: Action) -> (&'static str, Vec<KeyHint>)
     let keys = [(agree, does), (save, "save the run"), ("Esc".to_owned(), "cancel")];
     let [agree, save, cancel] = keys.map(|(key, label)| (key, label.to_owned()));
     let asks = match (state.place, state.app().unsaved_work()) {
-        _ if state.show.is_some() && action == Action::Quit => "End the talk?",
+        _ if state.is_presenting() && action == Action::Quit => "End the talk?",
         (_, Some(work)) if !state.has_unsaved_run() => return (work, vec![agree, cancel]),
         _ if state.lab.as_ref().is_some_and(|lab| lab.is_only_earlier_unsaved()) => {
             "The run from before the change isn't saved yet."
@@ -423,7 +423,9 @@ pub fn aloud(state: &State) -> String {
             let texts = [&slide.sentence].into_iter().chain(&slide.question).map(Phrase::plain);
             texts.chain([slide.picture().describe()]).collect::<Vec<_>>().join(" ")
         }
-        Front::Explanation(lab) | Front::Slide(lab, _) | Front::Lab(lab) => lab.news.text.clone(),
+        Front::Explanation(lab) | Front::Slide(lab, _) | Front::Lab(lab) => {
+            lab.status_line().text.clone()
+        }
     };
     state.theme.tell(text).into_owned()
 }

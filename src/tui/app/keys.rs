@@ -47,11 +47,11 @@ fn route(state: &mut State, key: Key) {
     {
         return state.cover(Overlay::Help(0));
     }
-    if state.over.is_none() && controllers::drive_lesson::key(state, key) {
+    if !state.has_overlay() && controllers::drive_lesson::key(state, key) {
         return;
     }
     let scope = state.front().scope();
-    let command = match &state.over {
+    let command = match state.overlay() {
         Some(Overlay::Palette(_)) => return controllers::palette_keys::handle_key(state, key),
         Some(Overlay::Prompt(_)) => return controllers::prompt_keys::handle_key(state, key),
         Some(Overlay::Glossary(_)) => {
@@ -75,7 +75,7 @@ fn route(state: &mut State, key: Key) {
     let is_on_page = matches!(state.front(), Front::Board(_));
     match command {
         // The quit key only closes a full-screen page, or the help over it.
-        Some(Command::QUIT) if is_on_page && matches!(state.over, Some(Overlay::Help(_))) => {
+        Some(Command::QUIT) if is_on_page && matches!(state.overlay(), Some(Overlay::Help(_))) => {
             state.close_overlay();
         }
         Some(Command::QUIT) if is_on_page => controllers::open_full_screen_pages::go_back(state),

@@ -56,7 +56,7 @@ fn check_layout(
     (width, height): (u16, u16),
 ) -> Option<(String, &'static str)> {
     let lab = state.lab.as_deref()?;
-    let lesson = lab.guide.as_deref()?;
+    let lesson = lab.exercise()?;
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
     let Fit { hidden_rows, figure } =
         screen::draw(&state.context(), lab, lesson, buf.area, &mut buf, &mut Drawn::default());

@@ -8,6 +8,7 @@
 //! `Context::size`. `recording` plays a run or a talk without a terminal, for `faultlab render` and
 //! handouts.
 
+mod accessors;
 pub(crate) mod commands;
 pub mod controllers;
 pub mod draw;
@@ -89,7 +90,7 @@ pub(crate) fn perform(state: &mut State, command: Command) {
         return controllers::common_keys::perform(state, command);
     }
     controllers::navigate_talk::take_over_run(state, command);
-    let is_taken = match (&state.over, state.front()) {
+    let is_taken = match (state.overlay(), state.front()) {
         (Some(Overlay::Help(scroll)), _) => return update_help(state, *scroll, command),
         (Some(Overlay::Share(_)), _) => offer_to_share_dialog(state, command),
         (Some(Overlay::Palette(_) | Overlay::Prompt(_) | Overlay::Glossary(_)), _) => false,
@@ -162,7 +163,7 @@ fn offer_to_incident(state: &mut State, command: Command) -> bool {
 
 /// Any command closes the dialog. Returns whether that is all that it does.
 fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
-    state.over = None;
+    state.clear_overlay();
     if let Some(lab) = &state.lab
         && command == Command::PAGE_DOWN
         && state.context().can_present_run()
@@ -178,7 +179,9 @@ fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
 pub fn ends(state: &mut State) -> bool {
     if state.quit
         && !state.at_once
-        && (state.show.is_some() || state.has_unsaved_run() || state.app().unsaved_work().is_some())
+        && (state.is_presenting()
+            || state.has_unsaved_run()
+            || state.app().unsaved_work().is_some())
     {
         state.quit = false;
         unsaved::ask(state, Command::QUIT, |state| {
@@ -203,7 +206,7 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
         Command::QUIT | Command::PALETTE => {
             state.close_overlay();
             let is_open =
-                matches!((command, &state.over), (Command::PALETTE, Some(Overlay::Palette(_))));
+                matches!((command, state.overlay()), (Command::PALETTE, Some(Overlay::Palette(_))));
             if !is_open {
                 perform(state, command);
             }
@@ -211,7 +214,7 @@ fn update_help(state: &mut State, scroll: usize, command: Command) {
         }
         _ => return state.close_overlay(),
     };
-    state.over = Some(Overlay::Help(to.min(most)));
+    state.set_overlay(Overlay::Help(to.min(most)));
 }
 
 /// Advances the application by `real_us` microseconds of wall-clock time. Work stops early when
@@ -235,14 +238,14 @@ fn advance(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> boo
     state.serve(requests.unwrap_or_default());
     // In a lesson, hold the run still while a prompt or the glossary is open: the learner needs
     // time to read it, and some tasks depend on timing.
-    let is_reading = matches!(state.over, Some(Overlay::Glossary(_)));
+    let is_reading = matches!(state.overlay(), Some(Overlay::Glossary(_)));
     if (is_reading || matches!(state.base_overlay(), Some(Overlay::Prompt(_))))
-        && state.lab.as_ref().is_some_and(|lab| lab.guide.is_some())
+        && state.lab.as_ref().is_some_and(|lab| lab.is_in_exercise())
     {
         return;
     }
     let asks = matches!(state.base_overlay(), Some(Overlay::Why));
-    if matches!(state.over, Some(Overlay::Why)) {
+    if matches!(state.overlay(), Some(Overlay::Why)) {
         controllers::open_explanation::refresh(state);
     }
     let is_still = state.options.reduced_motion;

@@ -26,7 +26,7 @@ pub(crate) fn handle_mouse(state: &mut State, does: Mouse, at: Position) -> bool
         Mouse::Press if (state.screen_size().1..state.size.1).contains(&at.y) => return false,
         Mouse::Press => handle_click(state, at),
         Mouse::Drag => {
-            if state.over.is_some() || pane_at(state, at) != Some(Pane::Timeline) {
+            if state.has_overlay() || pane_at(state, at) != Some(Pane::Timeline) {
                 return false;
             }
             seek_to(state, at);
@@ -51,7 +51,7 @@ fn handle_click(state: &mut State, at: Position) {
     let mut rows = state.drawn.rows.iter().filter(|(area, _)| area.contains(at)).map(|it| it.1);
     // A hint such as `8 8` has two keys.
     let keys: Vec<_> = rows.clone().filter_map(|it| state.keymap.key_of(it)).collect();
-    match (&state.over, state.front(), rows.next()) {
+    match (state.overlay(), state.front(), rows.next()) {
         _ if !keys.is_empty() => keys.into_iter().for_each(|key| _ = app::input(state, key)),
         (Some(Overlay::Palette(_)), _, Some(row)) => controllers::palette_keys::choose(state, row),
         (Some(Overlay::Prompt(_)), _, Some(row)) => controllers::prompt_keys::choose(state, row),
@@ -165,8 +165,8 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
         // In a service graph with nothing selected, the diagram highlights the default fault
         // target. Move the selection starting from that service.
         let is_marked =
-            lab.aim == Selection::Nothing && lab.session().scenario().services().is_some();
-        let target = lab.aimed().filter(|_| is_marked).map_or(lab.aim, Selection::Member);
+            lab.selection() == Selection::Nothing && lab.session().scenario().services().is_some();
+        let target = lab.aimed().filter(|_| is_marked).map_or(lab.selection(), Selection::Member);
         let shown = if pane == Pane::Grid { target } else { lab.shown_target() };
         let from = here.clone().find(|hit| hit.target == shown);
         let next = match from {
@@ -197,7 +197,7 @@ fn move_along_edges(state: &mut State, direction: Arrow) -> Option<()> {
     let here = flow.part(service_graph::focused_instance(
         lab.session(),
         &lab.faults,
-        lab.aim,
+        lab.selection(),
         lab.aimed(),
     )?)?;
     let (parts, order) = (&flow.layout.parts, flow.layers().concat());

@@ -148,7 +148,7 @@ impl Camera {
         (from, to): (TalkPosition, TalkPosition),
         sink: Sink<'_>,
     ) {
-        let Some(talk) = state.show.as_ref().map(|show| show.talk.clone()) else { return };
+        let Some(talk) = state.presenter().map(|show| show.talk.clone()) else { return };
         let is_still = from == to;
         navigate_talk::stand(state, talk.before(from).filter(|_| !is_still).unwrap_or(from));
         for stop in talk.stops().filter(|it| (from..=to).contains(it)) {
@@ -178,7 +178,7 @@ impl Camera {
 /// at the start or at the first question, or the whole run if there is no question.
 pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
     let (mut state, mut size) = (talk_rehearsal::open(talk), PRINTED);
-    if state.show.as_ref().is_some_and(|show| show.deck.is_some()) {
+    if state.presenter().is_some_and(|show| show.deck.is_some()) {
         let asked = talk.stops().find(|it| it.phase == Phase::Begins);
         size = if asked.is_some() { PRINTED } else { PRINTED_SCRIPT };
         asked.or(talk.stops().next_back()).inspect(|stop| navigate_talk::stand(&mut state, *stop));

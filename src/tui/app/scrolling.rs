@@ -26,7 +26,7 @@ pub(super) fn wheel(state: &mut State, pane: Option<Pane>, is_up: bool) {
     } else {
         (WHEEL_ROWS, Command::DOWN, Code::Down)
     };
-    match (&state.over, state.front()) {
+    match (state.overlay(), state.front()) {
         (Some(Overlay::Help(_)), _) => (0..WHEEL_ROWS).for_each(|_| perform(state, arrow)),
         (Some(Overlay::Share(_) | Overlay::Prompt(Prompt::Text { .. } | Prompt::Leave(_))), _) => {}
         (Some(Overlay::Palette(_) | Overlay::Glossary(_) | Overlay::Prompt(_)), _) => {

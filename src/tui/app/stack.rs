@@ -111,7 +111,7 @@ impl State {
 
     /// Returns the top screen of the stack, unless a run or the home screen hides it.
     pub(crate) fn screen(&self) -> Option<&dyn Screen> {
-        let top = self.app().top().filter(|_| self.place == OpenScreen::Lab);
+        let top = self.app().top().filter(|_| self.is_in_lab());
         top.filter(|screen| screen.is_dialog() || self.lab.is_none())
     }
 
@@ -206,7 +206,7 @@ impl State {
                     self.after_run_changed();
                 }
                 Request::Answer(answer) => {
-                    let lesson = self.lab.as_mut().and_then(|lab| lab.guide.as_mut());
+                    let lesson = self.lab.as_mut().and_then(|lab| lab.exercise_mut());
                     lesson.into_iter().for_each(|lesson| lesson.record_answer(answer.clone()));
                     drive_lesson::step(self, Input::Next);
                 }
@@ -224,7 +224,7 @@ impl State {
     }
 
     pub(super) fn ask(&mut self, prompt: Prompt) {
-        self.over = Some(Overlay::Prompt(prompt));
+        self.set_overlay(Overlay::Prompt(prompt));
     }
 
     pub(super) fn close_overlay(&mut self) {
@@ -235,10 +235,13 @@ impl State {
 
     /// Returns the open overlay, looking past the help, the palette and the glossary.
     pub(crate) fn base_overlay(&self) -> Option<&Overlay> {
-        if self.is_covering() { self.app().overlays.first() } else { self.over.as_ref() }
+        if self.is_covering() { self.app().overlays.first() } else { self.overlay() }
     }
 
     const fn is_covering(&self) -> bool {
-        matches!(self.over, Some(Overlay::Help(_) | Overlay::Palette(_) | Overlay::Glossary(_)))
+        matches!(
+            self.overlay(),
+            Some(Overlay::Help(_) | Overlay::Palette(_) | Overlay::Glossary(_))
+        )
     }
 }

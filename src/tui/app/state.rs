@@ -172,14 +172,14 @@ impl State {
     /// Returns whether keyboard input goes to a text field.
     pub(crate) fn has_text_input(&self) -> bool {
         matches!(
-            self.over,
+            self.overlay(),
             Some(Overlay::Palette(_) | Overlay::Glossary(_) | Overlay::Prompt(Prompt::Text { .. }))
         )
     }
 
     /// Returns whether the dialog with the replay token is open.
     pub(super) const fn shows_token(&self) -> bool {
-        matches!(self.over, Some(Overlay::Share(_)))
+        matches!(self.overlay(), Some(Overlay::Share(_)))
     }
 
     /// Returns whether the terminal should report the mouse. While it does, some terminals cannot
@@ -266,9 +266,10 @@ impl State {
     pub(crate) fn open_run(&mut self, mut lab: Lab) {
         lab.earlier_classes = self.lab.as_deref().map(Lab::injected_classes).unwrap_or_default();
         // A restart keeps the exercise.
-        let before = self.lab.as_deref().filter(|it| {
-            self.place == OpenScreen::Lab && it.session().scenario() == lab.session().scenario()
-        });
+        let before = self
+            .lab
+            .as_deref()
+            .filter(|it| self.is_in_lab() && it.session().scenario() == lab.session().scenario());
         lab.homework = lab.homework.take().or_else(|| before?.homework.clone());
         if lab.homework.is_some() {
             lab.skip_to_first_response();
@@ -277,7 +278,7 @@ impl State {
         self.make_way_for_run();
         self.lab = Some(Box::new(lab));
         self.place = OpenScreen::Lab;
-        self.over = None;
+        self.clear_overlay();
         self.after_run_changed();
     }
 
@@ -325,29 +326,29 @@ impl State {
 
     /// Returns whether a full-screen page or a screen of the stack is computing its results.
     fn is_computing(&self) -> bool {
-        let is_board = matches!(&self.over, Some(Overlay::Board(board)) if board.is_busy());
+        let is_board = matches!(self.overlay(), Some(Overlay::Board(board)) if board.is_busy());
         is_board || self.screen().is_some_and(Screen::is_busy)
     }
 
     /// Returns whether the home screen's cluster is visible, and may move.
     pub(super) fn shows_showcase(&self) -> bool {
         let is_top = self.place == OpenScreen::Home && !self.home.is_in_list();
-        is_top && self.over.is_none() && !self.options.reduced_motion
+        is_top && !self.has_overlay() && !self.options.reduced_motion
     }
 
     /// Returns whether the visible run advances without user input.
     fn is_playing(&self) -> bool {
-        self.place == OpenScreen::Lab && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
+        self.is_in_lab() && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
             || self.screen().is_some_and(Screen::is_playing)
             || self.shows_showcase()
                 && self.app().showcase.as_ref().is_some_and(Showcase::is_playing)
-            || self.show.as_ref().is_some_and(|show| show.played_us.is_some())
+            || self.presenter().is_some_and(|show| show.played_us.is_some())
     }
 
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is
     /// animated then, so a frame can spend longer on the computation.
     pub fn only_asks(&self) -> bool {
-        let is_in_lab = self.place == OpenScreen::Lab;
+        let is_in_lab = self.is_in_lab();
         self.is_computing()
             || is_in_lab && self.is_busy() && self.lab.as_ref().is_some_and(|lab| !lab.running)
     }
@@ -360,7 +361,7 @@ impl State {
         self.theme = theme.with_names(self.scenario().map(Names::of).unwrap_or_default());
         let Some(keep) = self.app().keep_theme else { return };
         // A talk's theme suits the room, and a talk does not open with the saved one.
-        if self.show.is_some() {
+        if self.is_presenting() {
             self.say(format!("Theme: {name}. To start a talk with it, add --theme {name}."));
         } else if let Err(reason) = keep(name) {
             self.say(reason);
@@ -369,12 +370,12 @@ impl State {
 
     /// Decides which screen is in front.
     pub(crate) fn front(&self) -> Front<'_> {
-        let lab = self.lab.as_deref().filter(|_| self.place == OpenScreen::Lab);
+        let lab = self.lab.as_deref().filter(|_| self.is_in_lab());
         match (self.base_overlay(), self.screen(), lab) {
             (Some(Overlay::Board(board)), ..) => Front::Board(board),
             (Some(Overlay::Why), _, Some(lab)) => Front::Explanation(lab),
             (_, Some(screen), _) => Front::Screen(screen),
-            (_, None, Some(lab)) => Front::of_run(lab, self.show.as_deref()),
+            (_, None, Some(lab)) => Front::of_run(lab, self.presenter()),
             (_, None, None) => Front::Home,
         }
     }
@@ -396,7 +397,7 @@ impl State {
             short_path: self.app().short_path,
             open_screen: self.place,
             lab: self.lab.as_deref(),
-            presenter: self.show.as_deref(),
+            presenter: self.presenter(),
             home_entries: self.home.listed.as_deref().unwrap_or_default(),
             settings: self.app().settings.as_ref(),
             has_earlier_settings: !self.app().history.is_empty(),

@@ -168,9 +168,9 @@ fn visit_stops(talk: &Talk, pace: KeyTiming, visit: &mut dyn FnMut(&mut State, T
 
 /// Returns whether the talk is paused at `stop` with nothing covering the screen.
 fn is_paused_at(state: &State, stop: TalkPosition) -> bool {
-    let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return false };
+    let (Some(show), Some(lab)) = (state.presenter(), &state.lab) else { return false };
     let is_there = show.stop == stop && !show.is_blank && !lab.running && show.played_us.is_none();
-    is_there && state.over.is_none() && show.has_put(lab)
+    is_there && !state.has_overlay() && show.has_put(lab)
 }
 
 fn press(state: &mut State, key: Code) {
@@ -183,21 +183,21 @@ pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
     draw::draw(state, screen.area, &mut screen);
     // A run of an incident has two status headlines: the incident's own and the generic one, such
     // as `NO LEADER`. The talk may expect either, so use whichever matches.
-    let expected = state.show.as_ref().map_or("", |show| &show.talk.beats[stop.beat].shows);
+    let expected = state.presenter().map_or("", |show| &show.talk.beats[stop.beat].shows);
     let headlines = state.lab.as_deref().map(|lab| [verdict(lab), overview_headline(lab)]);
     let [own, former] = headlines.unwrap_or_default();
     let is_met = |headline: &str| headline_matches(headline, expected);
-    let slide = state.show.as_ref().and_then(|show| show.slide.as_ref());
+    let slide = state.presenter().and_then(|show| show.slide.as_ref());
     let own = if !is_met(&own) && is_met(&former) { former } else { own };
     let verdict = slide.map_or(own, |it| it.headline.clone());
-    let card = state.show.as_ref().zip(state.lab.as_ref()).and_then(|(show, lab)| show.card(lab));
+    let card = state.presenter().zip(state.lab.as_ref()).and_then(|(show, lab)| show.card(lab));
     RehearsedScreen { stop, verdict, card, screen }
 }
 
 /// Presses random keys, to simulate audience questions. `salt` is the seed.
 pub fn try_things(state: &mut State, salt: u64) {
     let before =
-        state.show.as_ref().map(|it| (it.name.clone(), it.talk.clone(), it.stop, it.votes.clone()));
+        state.presenter().map(|it| (it.name.clone(), it.talk.clone(), it.stop, it.votes.clone()));
     let (options, theme) = (state.options.clone(), state.theme.clone());
     for number in 0..RANDOM_KEY_PRESSES {
         let place = (mix(mix(salt) ^ number) % RANDOM_KEYS.len() as u64) as usize;
@@ -214,17 +214,17 @@ pub fn try_things(state: &mut State, salt: u64) {
     // The random keys may have opened the vote prompt or entered audience votes, and votes persist
     // for the rest of the talk. Close the prompt and restore the earlier votes.
     if controllers::navigate_talk::is_vote_prompt_open(state) {
-        state.over = None;
+        state.clear_overlay();
     }
     // Choosing a theme, ending the talk and starting another are meant to last, so undo them too.
     (state.options, state.theme) = (options, theme);
     let Some((name, talk, stop, votes)) = before else { return };
-    if state.show.as_ref().is_none_or(|show| show.name != name) {
+    if state.presenter().is_none_or(|show| show.name != name) {
         let mut show = Presenter::new(name, talk);
         show.stop = stop;
         state.open(Start::Talk(Box::new(show)));
     }
-    if let Some(show) = &mut state.show {
+    if let Some(show) = state.presenter_mut() {
         (show.votes, show.is_blank) = (votes, false);
     }
 }
@@ -322,7 +322,7 @@ fn check(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<Surprise> {
         found.extend(surprises.into_iter().map(|it| it.at(&talk.beats[stop.beat].name)));
     };
     let mut state = open(talk);
-    if state.show.as_ref().is_some_and(|show| show.deck.is_some()) {
+    if state.presenter().is_some_and(|show| show.deck.is_some()) {
         for stop in talk.stops() {
             controllers::navigate_talk::stand(&mut state, stop);
             add(stop, check_slide(&state, stop).unwrap_or_default());

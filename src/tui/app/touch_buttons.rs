@@ -60,7 +60,7 @@ pub fn of(state: &State) -> Vec<Button> {
         keys.iter().map(|(key, does)| Button::new(*key, *does)).collect()
     };
     let does = |action, label| Button::new(state.keymap.key(action), label);
-    let mut buttons = match &state.over {
+    let mut buttons = match state.overlay() {
         None | Some(Overlay::Board(_)) => screen_buttons(state),
         Some(Overlay::Help(_) | Overlay::Glossary(_)) => {
             named(&[("pageup", "scroll"), ("pagedown", "scroll")])
@@ -84,7 +84,7 @@ pub fn of(state: &State) -> Vec<Button> {
             }
         },
     };
-    if !matches!(state.over, None | Some(Overlay::Board(_))) {
+    if !matches!(state.overlay(), None | Some(Overlay::Board(_))) {
         buttons.push(Button::new("esc", "back"));
     }
     buttons.retain(|button| !button.key.is_empty());

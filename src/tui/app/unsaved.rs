@@ -73,7 +73,7 @@ pub(super) fn answer(state: &mut State, action: Action, key: Key) {
     let (pending, command) =
         (state.app_mut().pending.take(), state.keymap.dialog_command(Scope::Lab, key));
     let asked = pending.as_ref().map_or(action.into(), |it| it.command);
-    state.over = None;
+    state.clear_overlay();
     if command == Some(asked) || command == Some(Command::OPEN) || key.code == Code::Char('y') {
         match pending {
             Some(pending) => (pending.then)(state),

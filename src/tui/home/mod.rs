@@ -62,7 +62,7 @@ pub(super) fn file_stem(name: &str) -> &str {
 
 /// Lists the runs and lessons that can be chosen.
 pub(super) fn all_choices<'a>(context: &Context<'a>) -> Vec<Choice<'a>> {
-    let run = context.lab.map(|lab| match &lab.guide {
+    let run = context.lab.map(|lab| match lab.exercise() {
         Some(lesson) => lesson.page.title.as_str(),
         None => lab.name.as_str(),
     });

@@ -199,7 +199,7 @@ fn handle_menu_action(
 fn cycle_target(lab: &mut Lab, forwards: bool) -> Option<String> {
     let names = Names::of(lab.session().scenario());
     let firsts = lab.session().scenario().first_instances();
-    let here = firsts.iter().position(|node| Selection::Member(*node) == lab.aim);
+    let here = firsts.iter().position(|node| Selection::Member(*node) == lab.selection());
     let step = if forwards { 1 } else { firsts.len().checked_sub(1)? };
     let node = *firsts.get(here.map_or(0, |here| (here + step) % firsts.len()))?;
     lab.aim = Selection::Member(node);
@@ -237,7 +237,7 @@ pub(in crate::tui) fn go_to(lab: &mut Lab, typed: &str) -> Result<(), String> {
     let Some(incident) = lab.incident.shown().map(|player| player.incident) else { return Ok(()) };
     let simulated = Span::parse(typed).map(|span| Instant(span.0).min(incident.end()));
     let at = incident.parse_instant(typed).or_else(|wrong| simulated.map_err(|_| wrong))?;
-    if lab.guide.is_some() && at > lab.session().frontier().at {
+    if lab.is_in_exercise() && at > lab.session().frontier().at {
         return Err("The lesson has not got there yet.".to_owned());
     }
     start_seek(lab, SeekTarget::Sample((at.0 / PERIOD.0) as usize));

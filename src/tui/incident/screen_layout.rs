@@ -90,7 +90,7 @@ impl<'a> View<'a> {
     /// about an event hides it or its labels, so as not to give the answer away.
     pub fn visibility(&self, step: usize) -> Visibility {
         let id = &self.incident.step(step).id;
-        self.lab.guide.as_ref().map_or(Visibility::Shown, |lesson| lesson.visibility(id))
+        self.lab.exercise().map_or(Visibility::Shown, |lesson| lesson.visibility(id))
     }
 
     /// Lists the incident's visible events in chronological order. Each is a pair of the event's
@@ -128,7 +128,7 @@ pub(super) const fn tone_style(tone: Tone) -> StyleRole {
 /// Returns whether a run is shown in the incident view. It is not while a lesson step shows runs
 /// side by side.
 pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
-    let compares = lab.guide.as_ref().is_some_and(|lesson| lesson.beside().is_some());
+    let compares = lab.exercise().is_some_and(|lesson| lesson.beside().is_some());
     let fits = |player: &IncidentPlayer| player.incident.can_measure(lab.session().scenario());
     !compares && lab.incident.shown().is_some_and(fits)
 }
@@ -199,7 +199,7 @@ pub(in crate::tui) fn draw(
     } else if text.is_empty() {
         // Size the banner as if the bottom of the screen always took `reserved` rows. The banner
         // then keeps its size when a talk's caption or a notice changes length.
-        let reserved = if lab.cue.is_some() { CARD_ROWS as u16 + 1 } else { keys.min(1) };
+        let reserved = if lab.is_in_talk() { CARD_ROWS as u16 + 1 } else { keys.min(1) };
         Layout { view: &view, theme }.draw(rest.height.saturating_sub(reserved), body, buf);
     } else {
         let wanted = if player.page == Page::WhatIfs {
@@ -289,7 +289,7 @@ impl<'a> Layout<'a> {
             width,
         );
         let steps = view.incident.cascade.iter().filter(|step| !step.only_in_what_ifs).count();
-        let captions = if view.lab.cue.is_some() { 0 } else { 5 };
+        let captions = if view.lab.is_in_talk() { 0 } else { 5 };
         let spare = steady.saturating_sub(map.height() + steps as u16 + 2 + captions);
         let (banner, gap) = (banner::Banner::new(view, theme, width, spare), u16::from(spare >= 9));
         let (top, rest) = split_top(area, banner.height());

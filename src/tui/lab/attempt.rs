@@ -97,11 +97,11 @@ fn telling_part(never: &[Predicate], unmet_now: &[Predicate]) -> Option<Predicat
 
 impl Lab {
     pub(crate) fn attempt(&self) -> Option<&Attempt> {
-        self.guide.as_ref()?.attempt()
+        self.exercise()?.attempt()
     }
 
     fn attempt_mut(&mut self) -> Option<&mut Attempt> {
-        self.guide.as_mut().filter(|lesson| lesson.leads())?.attempt.as_mut()
+        self.exercise_mut().filter(|lesson| lesson.leads())?.attempt.as_mut()
     }
 
     pub(crate) fn has_reached_goal(&self) -> bool {
@@ -129,7 +129,7 @@ impl Lab {
 
     /// Begins an attempt if the lesson has come to a task of the course, and drops that of another step.
     pub(super) fn sync_attempt(&mut self) {
-        let Some(lesson) = &mut self.guide else { return };
+        let Some(lesson) = self.exercise_mut() else { return };
         let step = lesson.tutor().step_index();
         lesson.attempt.take_if(|attempt| attempt.step != step);
         if lesson.attempt.is_some() || lesson.course_task().is_none() {
@@ -154,7 +154,9 @@ impl Lab {
 
     /// Plays what the learner's latest command leads to.
     pub(super) fn play_command(&mut self) {
-        let Some(lesson) = self.guide.as_mut().filter(|lesson| lesson.leads()) else { return };
+        let Some(lesson) = self.guide.as_deref_mut().filter(|lesson| lesson.leads()) else {
+            return;
+        };
         let Some(Attempt { step, frames, .. }) = lesson.attempt.take() else { return };
         lesson.attempt = Some(Attempt {
             phase: Phase::Playing,
@@ -329,7 +331,7 @@ impl Lab {
 
     fn conclude_attempt(&mut self) {
         let effect = self.effect_of_attempt();
-        let Some(lesson) = &mut self.guide else { return };
+        let Some(lesson) = self.guide.as_deref_mut() else { return };
         lesson.tutor.judge(&self.session);
         let phase = match lesson.tutor().faults_left(&self.session) {
             _ if lesson.tutor().is_closed() => Phase::Reached,

@@ -77,7 +77,7 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
 pub(super) fn is_starting_up(lab: &Lab) -> bool {
     let served = || lab.session.panel().truth().history().recent().next().is_some();
     let is_early = lab.scene.now < STARTUP_END && lab.scene.clients > 0;
-    is_early && lab.faults.is_empty() && lab.guide.is_none() && !served()
+    is_early && lab.faults.is_empty() && !lab.is_in_exercise() && !served()
 }
 
 impl Lab {

@@ -104,7 +104,7 @@ impl Lab {
 
     /// Starts the run again with the best fix, and with the faults that came after its search too.
     pub(crate) fn with_best_fix(&self) -> Option<(Lab, &Change)> {
-        let fix = self.helps.as_ref()?.best.as_ref()?;
+        let fix = self.remedy_search()?.best.as_ref()?;
         let run = &self.session;
         let mut session = fix.start(&for_rerun(run), run.custom_protocol(), run.seed())?;
         // The user's sentences are over before the run plays, but a file's script is theirs to play.
@@ -135,18 +135,18 @@ impl Lab {
     pub(crate) fn awaits_fix(&self) -> bool {
         self.why.is_waiting
             || self.inquiry.is_some()
-            || self.helps.as_ref().is_some_and(|search| !search.is_known())
+            || self.remedy_search().is_some_and(|search| !search.is_known())
     }
 
     /// Returns why the user cannot act on the other run yet.
     pub(crate) fn comparison_delay(&self) -> Option<&'static str> {
-        let is_late = self.other.is_some() && self.compared.is_catching_up;
+        let is_late = self.is_comparing() && self.compared.is_catching_up;
         is_late.then_some("The other run is still catching up. Wait for it, or leave it.")
     }
 
     /// Returns why the user cannot go on in the other run.
     pub(crate) fn continuation_refusal(&self) -> Option<&'static str> {
-        if self.other.is_none() {
+        if !self.is_comparing() {
             Some("There is no other run. Open a comparison first.")
         } else if self.compared.change.is_none() {
             Some("To go on without a fault, rewind to before it, or heal it.")
@@ -157,7 +157,7 @@ impl Lab {
 
     /// Returns the other run of the comparison as a run of its own, and its description.
     pub(crate) fn continuation(&self) -> Option<(Lab, String)> {
-        let other = self.other.as_ref()?;
+        let other = self.comparison()?;
         let change = self.compared.change.as_ref()?;
         let mut session = other.twin.session.clone();
         session.advance_to(self.session.clock(), u64::MAX);
@@ -201,7 +201,7 @@ impl Lab {
     /// Names a timeout that a script fires after a fault, if the protocol's timers were changed.
     fn forced_timeout(&self) -> Option<String> {
         let Change::Setting(text) = self.compared.change.as_ref()? else { return None };
-        let other = self.other.as_ref()?.twin.session.scenario();
+        let other = self.comparison()?.twin.session.scenario();
         let mut settings = overrides::settings(text).flat_map(overrides::parts);
         let has_duration =
             settings.any(|(_, value)| value.split("..").all(|end| Span::parse(end).is_ok()));
@@ -223,7 +223,7 @@ impl Lab {
     /// Names the first line of a script that acts in this run, but not in the changed one.
     fn failed_line(&self) -> Option<String> {
         self.compared.change.as_ref()?;
-        let other = &self.other.as_ref()?.twin.session;
+        let other = &self.comparison()?.twin.session;
         let director = other.director()?;
         let mut misses = director.misses.clone();
         // A rule may still get its message while others are in flight.

@@ -41,7 +41,7 @@ impl Lab {
     /// Cycles through the points of view of a node, a client and a monitor, then returns to the
     /// true state of the system.
     pub(crate) fn cycle_viewpoint(&mut self) {
-        self.watcher = match self.watcher {
+        self.watcher = match self.viewpoint() {
             None => Some(Viewpoint::Node),
             Some(Viewpoint::Node) if self.scene.clients > 0 => Some(Viewpoint::Client),
             Some(Viewpoint::Node | Viewpoint::Client) if self.scene.monitors > 0 => {
@@ -57,14 +57,14 @@ impl Lab {
     pub(crate) fn can_show_service_levels(&self) -> bool {
         let in_lesson = self.leading_lesson().is_some();
         self.incident.shown().is_none()
-            && self.other.is_none()
-            && self.watcher.is_none()
+            && !self.is_comparing()
+            && self.viewpoint().is_none()
             && !in_lesson
     }
 
     /// Returns whether the lab's first picture is shown, with nothing in its place.
     pub(crate) fn shows_only_overview(&self) -> bool {
-        let is_alone = self.other.is_none() && self.watcher.is_none();
+        let is_alone = !self.is_comparing() && self.viewpoint().is_none();
         is_alone && !self.details && self.picture == overview::Picture::Cluster
     }
 
@@ -83,7 +83,7 @@ impl Lab {
 
     /// Returns the node, client or monitor whose point of view is shown.
     fn current_observer(&self) -> Option<Address> {
-        Some(match self.watcher? {
+        Some(match self.viewpoint()? {
             Viewpoint::Node => self.aimed().unwrap_or(Address::Node(1)),
             Viewpoint::Client => Address::Client(1),
             Viewpoint::Monitor => Address::Monitor(1),
@@ -126,7 +126,7 @@ pub(crate) fn draw<'a>(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) -> Vec<KeySpot> {
-    match (&lab.other, lab.current_observer()) {
+    match (lab.comparison(), lab.current_observer()) {
         (Some(other), _) => {
             let contrast = lab.judged_comparison().and_then(|compared| compared.contrast.as_ref());
             let caption = lab.script_warning().or_else(|| contrast.and_then(Contrast::caption));
@@ -198,7 +198,7 @@ pub(crate) fn with_figure<T>(
     let run = if tutor.withholds_feedback() { RunView { faults: &[], ..run } } else { run };
     let (mut names, mut others) = (vec![String::new()], Vec::new());
     let mut observers = lab.current_observer().map(|who| vec![who]);
-    if let Some(other) = &lab.other {
+    if let Some(other) = lab.comparison() {
         (names, others) =
             (vec!["this run".to_owned(), other.name.clone()], vec![&other.twin.session]);
     } else if let Some((beside, run_names)) = lesson.beside() {

@@ -73,7 +73,7 @@ impl Lab {
         if self.jump.is_some() {
             self.continue_jump(out_of_time);
         }
-        if let Some(other) = &mut self.other {
+        if let Some(other) = self.other.as_deref_mut() {
             other.follow(&self.session, out_of_time);
             self.compared.is_catching_up =
                 other.twin.session.clock() + CATCH_UP_LAG < self.scene.now;
@@ -118,7 +118,7 @@ impl Lab {
         let from = self.session.clock();
         let mut target = stride.target.unwrap_or_else(|| from + self.pace.due(real_us));
         target = target.min(stride.limit.unwrap_or(target));
-        if let Some(lesson) = &mut self.guide
+        if let Some(lesson) = self.guide.as_deref_mut()
             && !self.pace.is_by_hand()
         {
             target = lesson.hurry(from, target, real_us);
@@ -126,7 +126,7 @@ impl Lab {
         // A sentence stops the clock.
         let sentence = self.session.next_input().filter(|next| Cue::of(&next.input).is_some());
         let limits = [
-            self.cue.and_then(|cue| cue.until),
+            self.talk_bounds().and_then(|cue| cue.until),
             self.limits.horizon,
             self.attempt_end().map(|end| end.max(from)),
             sentence.map(|sentence| sentence.at.max(from)),

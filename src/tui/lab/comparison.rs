@@ -111,7 +111,7 @@ impl Lab {
             due: due.map(|at| (at, self.session.commands().len())),
             resumes: self.running
                 || suggestion.is_some()
-                || self.other.is_some() && self.compared.resumes,
+                || self.is_comparing() && self.compared.resumes,
             change: match variant {
                 RunVariant::Without(..) => None,
                 RunVariant::With(change) | RunVariant::Named(_, change) => Some(change.clone()),
@@ -192,7 +192,7 @@ impl Lab {
     /// Returns the comparison for as long as it rests where the runs are judged.
     pub(in crate::tui) fn judged_comparison(&self) -> Option<&Compared> {
         let here = Some((self.session.clock(), self.session.commands().len()));
-        let is_there = self.other.as_ref()?.is_there(&self.session) && self.compared.due == here;
+        let is_there = self.comparison()?.is_there(&self.session) && self.compared.due == here;
         (is_there && !self.running).then_some(&self.compared)
     }
 
@@ -216,7 +216,7 @@ impl Lab {
     }
 
     fn contrast(&self) -> Option<Contrast> {
-        let twin = &self.other.as_ref()?.twin;
+        let twin = &self.comparison()?.twin;
         let other = &twin.session;
         let runs = [Assessment::with_scene(&self.session, &self.scene), Assessment::of(other)];
         let own = runs[0].faults.last()?;

@@ -96,7 +96,7 @@ impl Lab {
         }
         let written = for_rerun(&end);
         let is_defence = |change: &Change| relevance::is_defence(change, &faults, &run, &written);
-        for variant in RunVariant::all(&self.session, &self.asked) {
+        for variant in RunVariant::all(&self.session, self.what_ifs()) {
             if suggestion.is_none_or(|own| variant != RunVariant::With(own.change())) {
                 rows.push(self.place_comparison(variant, is_defence));
             }

@@ -19,11 +19,11 @@ const SERVING_PERIOD: Span = Span::secs(1);
 impl Lab {
     /// Returns the target of the next fault.
     pub fn target(&self) -> Target {
-        match self.aim {
+        match self.selection() {
             Selection::Member(node) | Selection::Link(node, _) if node.is_node() => {
                 Target::Node(node)
             }
-            _ => match self.mark.filter(|node| !self.is_down(*node)) {
+            _ => match self.last_target().filter(|node| !self.is_down(*node)) {
                 Some(node) => Target::Node(node),
                 None => self
                     .fallback_target()
@@ -41,16 +41,16 @@ impl Lab {
     /// Returns the target of a gray fault. That acts only on client requests, and the node that was
     /// hit last may have lost its clients since.
     pub(super) fn gray_target(&self) -> Target {
-        let is_free = self.guide.is_none() || self.attempt().is_some();
+        let is_free = !self.is_in_exercise() || self.attempt().is_some();
         let is_cluster = self.session.scenario().services().is_none();
-        let is_unselected = self.aim == Selection::Nothing && !self.is_stopped();
+        let is_unselected = self.selection() == Selection::Nothing && !self.is_stopped();
         if !(is_free && is_cluster && is_unselected) {
             return self.target();
         }
         let Some(fallback) = self.fallback_target() else { return Target::Leader };
         let mut serving = self.requested_nodes(SERVING_PERIOD);
         serving.retain(|node| !self.is_down(*node));
-        let mark = self.mark.filter(|mark| serving.contains(mark));
+        let mark = self.last_target().filter(|mark| serving.contains(mark));
         Target::Node(mark.or(serving.first().copied()).unwrap_or(fallback))
     }
 
@@ -58,7 +58,7 @@ impl Lab {
     /// A node that the user has just crashed stays the target, so that they can restart it.
     fn manual_target(&self) -> Option<Address> {
         let running = self.scene.nodes.iter().map(|it| it.address).find(|it| !self.is_down(*it));
-        self.mark.or(running).filter(|_| self.is_stopped() && self.leader().is_none())
+        self.last_target().or(running).filter(|_| self.is_stopped() && self.leader().is_none())
     }
 
     pub(crate) fn is_down(&self, node: Address) -> bool {
@@ -70,8 +70,8 @@ impl Lab {
     pub(crate) fn leave_crashed_target(&mut self) {
         self.refresh();
         let is_crashed =
-            matches!(self.aim, Selection::Member(it) if it.is_node() && self.is_down(it));
-        let is_free = self.guide.is_none() || self.attempt().is_some();
+            matches!(self.selection(), Selection::Member(it) if it.is_node() && self.is_down(it));
+        let is_free = !self.is_in_exercise() || self.attempt().is_some();
         if is_crashed && is_free && !self.details {
             (self.aim, self.mark) = (Selection::Nothing, None);
         }
@@ -94,7 +94,7 @@ impl Lab {
     pub fn target_words(&self, class: &Class) -> String {
         let of_links =
             class.variants.iter().any(|variant| variant.takes.contains(&TargetKind::Link));
-        match self.aim {
+        match self.selection() {
             Selection::Link(from, to) if from.is_node() && of_links => format!("{from}→{to}"),
             _ if class.name == GRAY.name => self.gray_target().to_string(),
             _ => self.target().to_string(),
@@ -177,12 +177,12 @@ impl Lab {
         }
         let mut fault = (variant.make)(&target, scenario.nodes);
         if let FaultSpec::Correlated { domain, of, .. } = &mut fault
-            && self.aim == Selection::Nothing
+            && self.selection() == Selection::Nothing
             && let Some(node) = self.in_shared_domain(*domain)
         {
             *of = Some(Target::Node(node));
         }
-        if let (Selection::Link(_, peer), true) = (self.aim, self.aims_at_node()) {
+        if let (Selection::Link(_, peer), true) = (self.selection(), self.aims_at_node()) {
             match &mut fault {
                 FaultSpec::ChannelOmission { to, .. } | FaultSpec::SlowLink { to, .. } => {
                     *to = Target::Node(peer);
@@ -210,7 +210,7 @@ impl Lab {
             node.life == ProcessState::Down && fault.target() == Some(&Target::Node(node.address))
         };
         let down = self.scene.nodes.iter().find(is_down).map(|node| node.address);
-        if self.aim == Selection::Nothing && fault.target().is_some() {
+        if self.selection() == Selection::Nothing && fault.target().is_some() {
             self.mark = self.node_of(&target);
         }
         let is_load = matches!(fault, FaultSpec::Surge { .. } | FaultSpec::Burst { .. });
@@ -236,7 +236,7 @@ impl Lab {
 
     /// Returns why the other run cannot have a fault, such as one on a missing node.
     fn refusal_in_other_run(&self, fault: &FaultSpec) -> Option<String> {
-        let other = self.other.as_ref()?.twin.session.scenario();
+        let other = self.comparison()?.twin.session.scenario();
         if other.services().is_some() {
             return None;
         }
@@ -268,7 +268,7 @@ impl Lab {
     }
 
     fn aims_at_node(&self) -> bool {
-        matches!(self.aim, Selection::Link(from, to) if from.is_node() && to.is_node())
+        matches!(self.selection(), Selection::Link(from, to) if from.is_node() && to.is_node())
     }
 }
 

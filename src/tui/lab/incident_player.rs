@@ -322,7 +322,7 @@ impl Lab {
 
     /// Leaves the story for the service graph, and selects the failing part if nothing is selected.
     pub(in crate::tui) fn park_incident(&mut self) {
-        if self.aim == Selection::Nothing
+        if self.selection() == Selection::Nothing
             && let Some(player) = self.incident.shown_mut()
         {
             player.opened_on = failing_part(&self.session);
@@ -335,7 +335,8 @@ impl Lab {
     pub(in crate::tui) fn has_own_selection(&self) -> bool {
         let given = self.incident.player().and_then(|player| player.opened_on);
         let given = given.or_else(|| self.leading_lesson()?.tutor().selects(self.session()));
-        self.aim != Selection::Nothing && Some(self.aim) != given.map(Selection::Member)
+        self.selection() != Selection::Nothing
+            && Some(self.selection()) != given.map(Selection::Member)
     }
 
     /// Returns from the service graph to the story.

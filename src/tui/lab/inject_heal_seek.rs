@@ -50,7 +50,7 @@ impl Lab {
         let last = self.session.commands().last();
         let outdates_other = last.is_some_and(|(at, _)| *at > self.session.clock())
             || matches!(command, RunCommand::Inject { fault: FaultSpec::Correlated { .. }, .. });
-        if let Some(other) = &mut self.other {
+        if let Some(other) = self.other.as_deref_mut() {
             other.apply(&self.session, command.clone());
         }
         let is_preparation = matches!(command, RunCommand::Set { .. }) && self.faults.is_empty();
@@ -75,7 +75,7 @@ impl Lab {
             self.inquiry = None;
             self.chains.retain(|chain| chain.finding.event < from);
         }
-        (in_past && self.cue.is_none() && self.incident.shown().is_none())
+        (in_past && !self.is_in_talk() && self.incident.shown().is_none())
             .then(|| self.session.branch().to_owned())
     }
 
@@ -83,7 +83,8 @@ impl Lab {
     pub(crate) fn selected_faults(&self) -> Vec<FaultId> {
         let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
         let active: Vec<&Fault> = active.map(|(fault, _)| fault).collect();
-        let selection = if self.has_own_selection() { self.aim } else { Selection::Nothing };
+        let selection =
+            if self.has_own_selection() { self.selection() } else { Selection::Nothing };
         match selection {
             Selection::Member(node_address) => {
                 let holds = |fault: &&&Fault| self.is_fault_on(fault, node_address);
@@ -163,7 +164,7 @@ impl Lab {
                 .collect()
         };
         // That crash has already decided the fate of the unsynced writes.
-        if self.guide.is_some() || disk == CrashDurability::UnsyncedLost {
+        if self.is_in_exercise() || disk == CrashDurability::UnsyncedLost {
             return None;
         }
         let mut trial = self.session.clone();
@@ -216,7 +217,7 @@ impl Lab {
     pub fn forwards(&mut self) -> bool {
         self.running = false;
         let went_on = self.session.step();
-        if let Some(lesson) = &mut self.guide {
+        if let Some(lesson) = self.guide.as_deref_mut() {
             lesson.judge(&self.session);
         }
         self.select_newest();

@@ -44,7 +44,7 @@ impl Lab {
         let Some((fault, _)) = self.latent_fault() else { return false };
         let is_shown = self.user_controls_time()
             && !self.is_stopped()
-            && self.other.is_none()
+            && !self.is_comparing()
             && self.incident.shown().is_none();
         is_shown
             && self.session.clock() >= fault.at + TOLERATED_AFTER

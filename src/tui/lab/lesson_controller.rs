@@ -381,12 +381,12 @@ impl LessonController {
 impl Lab {
     /// Returns the lesson that controls the run, unless the learner has left it for the lab.
     pub(in crate::tui) fn leading_lesson(&self) -> Option<&LessonController> {
-        self.guide.as_deref().filter(|lesson| lesson.leads())
+        self.exercise().filter(|lesson| lesson.leads())
     }
 
     /// Returns whether the user controls time, rather than a lesson or a talk.
     pub(in crate::tui) fn user_controls_time(&self) -> bool {
-        self.guide.is_none() && self.cue.is_none()
+        !self.is_in_exercise() && !self.is_in_talk()
     }
 
     /// Passes the learner's input to the tutor, which may change the run. Returns the tutor's
@@ -397,7 +397,7 @@ impl Lab {
             self.skip_to_result();
             return None;
         }
-        let lesson = self.guide.as_mut()?;
+        let lesson = self.guide.as_deref_mut()?;
         let keeps_view = phase.is_some() && input == Input::Hint;
         let refused = lesson.step(&mut self.session, input).err();
         lesson.tutor.confirm_quiz(&mut self.session);
@@ -415,7 +415,7 @@ impl Lab {
 
     /// Replaces the open lesson with an edited version of it, keeping the learner's position.
     pub(crate) fn reload_lesson(&mut self, lesson: Lesson) {
-        let Some(controller) = &mut self.guide else { return };
+        let Some(controller) = self.guide.as_deref_mut() else { return };
         controller.tutor.revise(&mut self.session, lesson);
         controller.attempt = None;
         self.reset_view();
@@ -429,9 +429,9 @@ impl Lab {
             lesson.refresh(&self.session);
         }
         self.sync_attempt();
-        self.running = self.guide.as_ref().is_some_and(|lesson| lesson.runs());
+        self.running = self.exercise().is_some_and(|lesson| lesson.runs());
         let selects = |lesson: &LessonController| lesson.tutor.selects(&self.session);
-        if let Some(node) = self.guide.as_deref().and_then(selects) {
+        if let Some(node) = self.exercise().and_then(selects) {
             self.aim = Selection::Member(node);
         }
         (self.event, self.scroll, self.other, self.watcher) = (None, 0, None, None);

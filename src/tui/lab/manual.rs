@@ -85,7 +85,7 @@ impl Lab {
 
     /// Returns the selected node or client.
     pub(in crate::tui) fn selected_member(&self) -> Address {
-        match self.aim {
+        match self.selection() {
             Selection::Member(who) => who,
             _ => self.aimed().unwrap_or(Address::Node(1)),
         }
@@ -218,7 +218,7 @@ impl Lab {
             }
         }
         // A comparison has no keys for single messages, so it plays on.
-        if self.is_quiet() && self.other.is_some() {
+        if self.is_quiet() && self.is_comparing() {
             self.play_on();
         } else if self.is_quiet() || self.is_over() {
             (self.running, self.manual.played_us) = (false, 0);

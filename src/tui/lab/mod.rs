@@ -2,6 +2,7 @@
 //!
 //! The user commands that change the run are in `inject_heal_seek`.
 
+mod accessors;
 pub(crate) mod attempt;
 mod attempt_page;
 pub mod auto_speed;
@@ -278,7 +279,7 @@ impl Lab {
         self.faults = self.session.faults();
         self.check_narration();
         self.check_plans();
-        if self.cue.is_some_and(|cue| cue.until.is_some()) {
+        if self.talk_bounds().is_some_and(|cue| cue.until.is_some()) {
             for (_, variant) in &mut self.beside.others {
                 variant.advance_to(self.session.clock().max(variant.clock()), u64::MAX);
             }
@@ -293,7 +294,7 @@ impl Lab {
         if let Some(player) = self.incident.shown_mut() {
             player.sync(&self.session);
         }
-        if let Some(lesson) = &mut self.guide {
+        if let Some(lesson) = self.guide.as_deref_mut() {
             lesson.refresh(&self.session);
         }
     }
@@ -302,7 +303,7 @@ impl Lab {
     /// an incident has a screen of its own.
     fn marks_causes(&self) -> bool {
         let is_taught = self.leading_lesson().is_some() && self.attempt().is_none();
-        let is_led = self.cue.is_some() || is_taught;
+        let is_led = self.is_in_talk() || is_taught;
         !self.faults.is_empty() && !is_led && self.incident.shown().is_none()
     }
 
@@ -332,12 +333,12 @@ impl Lab {
 
     /// Returns whether the comparison run is still catching up.
     pub fn waits_for_other(&self) -> bool {
-        self.other.as_ref().is_some_and(|other| !other.is_there(&self.session))
+        self.comparison().is_some_and(|other| !other.is_there(&self.session))
     }
 
     /// Returns whether the search for a fix is still running.
     pub fn seeks_help(&self) -> bool {
-        self.helps.as_ref().is_some_and(|search| !search.is_done())
+        self.remedy_search().is_some_and(|search| !search.is_done())
     }
 
     /// Starts searching for a change that would have prevented `asked`, an error or failure whose
@@ -385,7 +386,7 @@ impl Lab {
 
     /// Returns whether the lesson has paused the run to wait for the learner.
     pub fn held_by_lesson(&self) -> bool {
-        self.guide.as_ref().is_some_and(|lesson| !lesson.runs())
+        self.exercise().is_some_and(|lesson| !lesson.runs())
     }
 
     fn advance_analysis(&mut self, out_of_time: &mut dyn FnMut() -> bool) {

@@ -13,7 +13,7 @@ impl Lab {
     pub(crate) fn dial(&self) -> Option<&Dial> {
         let is_shown = match self.incident.shown() {
             Some(player) => player.compared_what_ifs.is_empty(),
-            None => self.other.is_some(),
+            None => self.is_comparing(),
         };
         if is_shown { self.compared.dial.as_ref() } else { None }
     }

@@ -12,7 +12,7 @@ impl Lab {
     pub fn shown_target(&self) -> Selection {
         match (self.focus, self.event) {
             (Pane::Events | Pane::Chain | Pane::Timeline, Some(id)) => Selection::Record(id),
-            _ => self.aim,
+            _ => self.selection(),
         }
     }
 
@@ -49,7 +49,7 @@ impl Lab {
     /// Opens whatever is selected: moves the run to a selected event, or shows a selected node or
     /// client in the inspector.
     pub(crate) fn open_selection(&mut self) {
-        let parting = self.other.as_ref().and_then(|other| other.twin.shared.parting);
+        let parting = self.comparison().and_then(|other| other.twin.shared.parting);
         if let Some(parting) = parting {
             self.seek(Seek::Time(parting.at));
             return;
@@ -61,7 +61,7 @@ impl Lab {
         }
         let node =
             self.aimed().filter(|_| !self.details && self.shown_target() == Selection::Nothing);
-        self.aim = node.map_or(self.aim, Selection::Member);
+        self.aim = node.map_or(self.selection(), Selection::Member);
         match (self.shown_target(), self.focus) {
             (Selection::Record(id), _) => {
                 self.seek(Seek::Record(id));

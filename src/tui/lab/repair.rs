@@ -90,7 +90,7 @@ impl Lab {
     pub(super) fn repairable_incident(&self) -> Option<&IncidentPlayer> {
         let player = self.incident.player()?;
         let has_repairs = !player.incident.no_repair.is_empty();
-        let is_free = self.user_controls_time() && self.other.is_none() && !self.is_stopped();
+        let is_free = self.user_controls_time() && !self.is_comparing() && !self.is_stopped();
         let fits = player.incident.can_measure(self.session.scenario());
         (has_repairs && is_free && fits).then_some(player)
     }
@@ -145,7 +145,7 @@ impl Lab {
         repairs.past = Some(past.told_up_to(usize::MAX));
         let mut lab = Lab::new(session, self.name.clone());
         lab.restart_as(self);
-        lab.aim = self.aim;
+        lab.aim = self.selection();
         lab.show_as_incident(earlier.incident);
         let player = lab.incident.shown_mut()?;
         player.repairs = Some(repairs);

@@ -17,7 +17,7 @@ impl Lab {
             && self.session.director().is_some_and(|it| it.is_manual)
             && self.session.frontier().moves > self.kept_moves;
         // A lesson saves its own progress.
-        self.guide.is_none() && (count > self.kept || has_delivered)
+        !self.is_in_exercise() && (count > self.kept || has_delivered)
     }
 
     /// Returns whether this run is saved, but one that it has replaced is not.

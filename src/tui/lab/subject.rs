@@ -23,7 +23,7 @@ impl Lab {
                 && matches!(blame, Some(Blame::NotACause | Blame::NotNeeded));
         }
         // A comparison stays with the finding on which it was opened.
-        if self.other.is_some()
+        if self.is_comparing()
             && let Some(finding) = &mut subject.finding
         {
             let kept = self.compared.subject.in_place_of(finding).clone();

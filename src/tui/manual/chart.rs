@@ -103,7 +103,8 @@ impl Messages {
             {
                 (it.role, it.role_ink) = ("Byzantine".to_owned(), StyleRole::Active);
             }
-            let is_in_control = !lab.follows_script() || matches!(lab.aim, Selection::Member(_));
+            let is_in_control =
+                !lab.follows_script() || matches!(lab.selection(), Selection::Member(_));
             Lifeline {
                 ink: if is_in_control && who == lab.selected_member() {
                     StyleRole::Selection

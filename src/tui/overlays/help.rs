@@ -160,14 +160,15 @@ impl Layout {
         let width = context.size.0.min(WIDTH_MAX).saturating_sub(4);
         Layout {
             size: context.size,
-            news: context.lab.map(|lab| lab.news.text.clone()),
+            news: context.lab.map(|lab| lab.status_line().text.clone()),
             rows: rows(context, &sections, width.into()),
             has_idle_key: sections.iter().flat_map(|part| &part.items).any(|item| item.is_idle),
         }
     }
 
     pub fn is_current(&self, context: &Context<'_>) -> bool {
-        self.size == context.size && self.news.as_ref() == context.lab.map(|lab| &lab.news.text)
+        self.size == context.size
+            && self.news.as_ref() == context.lab.map(|lab| &lab.status_line().text)
     }
 
     /// Returns the maximum scroll offset, in rows.

@@ -29,7 +29,7 @@ impl MissedDecision {
         let mut lab = Box::new(Lab::new(session, EXAM.to_owned()));
         lab.guide = Some(Box::new(LessonController::new(EXAM.to_owned(), tutor)));
         lab.reset_view();
-        if let Some(lesson) = &mut lab.guide {
+        if let Some(lesson) = lab.exercise_mut() {
             lesson.page.blocks = feedback;
             // The first step would begin with the subtitle of the whole exam.
             lesson.page.beat = 0;
@@ -45,6 +45,6 @@ impl MissedDecision {
     }
 
     pub fn aloud(&self) -> String {
-        self.lab.guide.as_ref().map(|lesson| lesson.page.plain()).unwrap_or_default()
+        self.lab.exercise().map(|lesson| lesson.page.plain()).unwrap_or_default()
     }
 }

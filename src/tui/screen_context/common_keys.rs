@@ -44,7 +44,7 @@ impl Context<'_> {
         let offer = |(command, label): (Command, &'static str)| {
             let label = match (self.front, command) {
                 (Front::Lab(lab) | Front::Incident(lab), Command::OpenLab)
-                    if lab.guide.is_some() =>
+                    if lab.is_in_exercise() =>
                 {
                     "lesson"
                 }
@@ -71,7 +71,7 @@ impl Context<'_> {
                 lesson.offers(command)
             }
             // The footer of the overview begins with the way back to the lesson.
-            (Front::Lab(lab), Command::OpenLab) if lab.guide.is_some() => lab.details,
+            (Front::Lab(lab), Command::OpenLab) if lab.is_in_exercise() => lab.details,
             (Front::Lab(lab), Command::OpenLab) => !lab.shows_only_overview(),
             _ => true,
         }

@@ -31,7 +31,7 @@ impl<'a> Front<'a> {
         match (lab.leading_lesson(), talk) {
             (Some(lesson), _) => Front::Exercise(lab, lesson),
             (_, Some(talk)) if talk.has_put(lab) => Front::Slide(lab, talk),
-            _ if lab.is_stopped() && !lab.details && lab.other.is_none() => Front::Manual(lab),
+            _ if lab.is_stopped() && !lab.details && !lab.is_comparing() => Front::Manual(lab),
             _ if incident::is_shown(lab) => Front::Incident(lab),
             _ => Front::Lab(lab),
         }

@@ -40,7 +40,7 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
         let hint = |(command, label)| key_hint(context.hints().names(command).take(1), label);
         return keys.filter_map(hint).collect();
     }
-    let is_comparing = lab.other.is_some();
+    let is_comparing = lab.is_comparing();
     let shows_levels = lab.picture == Picture::ServiceLevels;
     let repair = lab.repair_offer();
     let keys: [(bool, Command, &str); 12] = [
@@ -48,12 +48,12 @@ fn lab_keys(context: &Context<'_>, lab: &Lab) -> Vec<KeyHint> {
         (is_comparing, Command::OtherRun, "keep the other"),
         (is_comparing, Action::Compare.into(), "change"),
         (
-            lab.other.as_ref().is_some_and(|it| it.twin.shared.parting.is_some()),
+            lab.comparison().is_some_and(|it| it.twin.shared.parting.is_some()),
             Command::OPEN,
             "go to divergence",
         ),
         (matches!(lab.picture, Picture::SpaceTime(_)), Action::Picture.into(), "cluster"),
-        (lab.watcher.is_some(), Action::Observe.into(), "next point of view"),
+        (lab.viewpoint().is_some(), Action::Observe.into(), "next point of view"),
         (true, Action::ServiceLevels.into(), if shows_levels { "graph" } else { "service levels" }),
         (
             !matches!(repair, Some(Err(_))),
@@ -125,7 +125,7 @@ pub(crate) fn footer(context: &Context<'_>, lab: &Lab) -> Footer {
         keys.splice(0..0, of_talk.into_iter().filter_map(hint));
     }
     let back = |command, label| key_hint(context.hints().names(command).take(1), label);
-    if lab.guide.as_ref().is_some_and(|lesson| !lesson.leads()) {
+    if lab.exercise().is_some_and(|lesson| !lesson.leads()) {
         keys.splice(0..0, back(Command::OpenLab, "back to the lesson"));
     }
     Footer::new(context, keys, optional)

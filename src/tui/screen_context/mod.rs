@@ -53,7 +53,7 @@ pub(crate) fn with_run_view<T>(
         reduced_motion: context.options.reduced_motion,
         glow: lab.glow(),
         pace: PlaybackState { running: lab.running, speed: lab.pace.words() },
-        asks: lab.guide.as_ref().is_some_and(|it| it.asks_question() && !it.tutor().shows_probe()),
+        asks: lab.exercise().is_some_and(|it| it.asks_question() && !it.tutor().shows_probe()),
     };
     draw(run, &options)
 }

@@ -109,7 +109,7 @@ pub(crate) fn of_explanation(lab: &Lab) -> Vec<Offer> {
                 lab.has_reached_goal().then_some(next),
                 Some(Offer::new(&UP_DOWN, "select", "Selects a sentence, and shows its evidence.")),
                 (lab.why.questions.count() > 1).then_some(page),
-                lab.guide.is_none().then_some(open),
+                (!lab.is_in_exercise()).then_some(open),
                 Some(Offer::new(
                     &[Action::Details.into()],
                     "details",

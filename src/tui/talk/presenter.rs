@@ -259,8 +259,8 @@ impl Presenter {
     pub fn has_put(&self, lab: &Lab) -> bool {
         let place = |run: &Session| (run.position(), run.clock(), run.commands().len());
         let stands = |run: &Session| place(run) == place(lab.session());
-        let is_playing_to_stop = lab.cue.is_some_and(|cue| cue.until.is_some());
-        let is_there = lab.cue.is_some() && self.session_cache.get(&self.stop).is_some_and(stands);
+        let is_playing_to_stop = lab.talk_bounds().is_some_and(|cue| cue.until.is_some());
+        let is_there = lab.is_in_talk() && self.session_cache.get(&self.stop).is_some_and(stands);
         self.mode != TalkMode::Experiment && (is_playing_to_stop || is_there)
     }
 
@@ -268,7 +268,7 @@ impl Presenter {
     /// the run off the script.
     pub fn card(&self, lab: &Lab) -> Option<Card> {
         self.has_put(lab)
-            .then(|| self.card_at(self.stop, lab.cue.is_some_and(|c| c.until.is_some())))
+            .then(|| self.card_at(self.stop, lab.talk_bounds().is_some_and(|c| c.until.is_some())))
     }
 
     /// Builds the caption for a position in the talk. `is_playing` is set while the run is still

@@ -120,7 +120,7 @@ impl Console {
 /// yet. Returns whether it did.
 pub(super) fn load_home_entries(state: &mut State) -> bool {
     let is_shown =
-        state.place == OpenScreen::Home || matches!(state.over, Some(Overlay::Palette(_)));
+        state.place == OpenScreen::Home || matches!(state.overlay(), Some(Overlay::Palette(_)));
     let wanted = is_shown && state.home.listed.is_none();
     if wanted {
         open_home_selection::list(state);

@@ -190,7 +190,7 @@ async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8
                 ticked = Some(now);
                 dirty = true;
             }
-            _ = notes_polls.tick(), if state.show.is_some() => {
+            _ = notes_polls.tick(), if state.is_presenting() => {
                 let mut work = |state: &mut State| dirty |= navigate_talk::run_notes_command(state);
                 dirty |= console.carry_out(state, &mut work);
             }

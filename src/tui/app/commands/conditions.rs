@@ -49,7 +49,7 @@ pub(super) fn has_moments(context: &Context<'_>) -> Result<(), Text> {
 pub(super) fn may_stop_clock(context: &Context<'_>) -> Result<(), Text> {
     let is_story = matches!(context.front, Front::Incident(_));
     require(!is_story, "Manual mode is part of the lab. Open the lab first.")?;
-    require(run(context)?.cue.is_none(), "This does not work in a talk.")
+    require(!run(context)?.is_in_talk(), "This does not work in a talk.")
 }
 
 pub(super) fn expects_no_start_key(context: &Context<'_>) -> Result<(), Text> {
@@ -61,7 +61,7 @@ pub(super) fn outside_lessons(context: &Context<'_>) -> Result<(), Text> {
     let is_exam = lesson(context).is_some_and(|lesson| lesson.tutor().withholds_feedback());
     require(!is_exam, "This does not work in the exam.")?;
     let reason = "This does not work in a lesson. Press Backspace to go back a step.";
-    require(run(context)?.guide.is_none(), reason)
+    require(!run(context)?.is_in_exercise(), reason)
 }
 
 pub(super) fn unlocked(context: &Context<'_>) -> Result<(), Text> {
@@ -110,7 +110,7 @@ pub(super) fn has_begun(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn has_target(context: &Context<'_>) -> Result<(), Text> {
-    let is_client = matches!(run(context)?.aim, Selection::Member(who) if !who.is_node());
+    let is_client = matches!(run(context)?.selection(), Selection::Member(who) if !who.is_node());
     require(!is_client, "Faults apply to nodes, not clients. Select a node.")
 }
 
@@ -127,7 +127,7 @@ pub(super) fn has_findings(context: &Context<'_>) -> Result<(), Text> {
 
 pub(super) fn has_fix(context: &Context<'_>) -> Result<(), Text> {
     let lab = run(context)?;
-    Err(match &lab.helps {
+    Err(match lab.remedy_search() {
         Some(search) if search.best.is_some() || !search.is_known() => return Ok(()),
         _ if lab.suggested_defence().is_some() => return Ok(()),
         Some(search) if search.said.is_empty() => NO_FIX,
@@ -161,7 +161,7 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
     if let Some(lesson) = lab.leading_lesson().filter(|_| !lab.details) {
         return Err(lesson.first());
     }
-    let is_identical = lab.other.as_ref().is_some_and(|it| it.twin.shared.parting.is_none());
+    let is_identical = lab.comparison().is_some_and(|it| it.twin.shared.parting.is_none());
     require(!is_identical || lab.details, "The runs have not diverged yet.")?;
     let picks_events = matches!(lab.focus, Pane::Events | Pane::Chain | Pane::Timeline);
     require(!picks_events || lab.event.is_some(), "Select an event with the arrow keys first.")

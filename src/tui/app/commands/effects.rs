@@ -104,7 +104,7 @@ pub(super) fn share_run(state: &mut State) {
             Shared { token, file: None }
         }
     };
-    state.over = Some(Overlay::Share(shared));
+    state.set_overlay(Overlay::Share(shared));
 }
 
 pub(super) fn next_theme(state: &mut State) {

@@ -17,13 +17,13 @@ use crate::tui::views::view_inputs::{Pane, Selection};
 use crate::tui::{app, slide};
 
 pub(crate) fn perform(state: &mut State, command: Command) {
-    if matches!(state.over, Some(Overlay::Help(_))) {
+    if matches!(state.overlay(), Some(Overlay::Help(_))) {
         state.close_overlay();
         if command == Command::StepBack {
             return;
         }
     }
-    if state.over.is_none() {
+    if !state.has_overlay() {
         let requests = state.with_screen(|screen, context| screen.handle(command, context));
         if let Some(requests) = requests.flatten() {
             return state.serve(requests);
@@ -58,7 +58,7 @@ fn leave_home(state: &mut State) {
     }
     if state.lab.is_some() || state.app().top().is_some() {
         state.place = OpenScreen::Lab;
-    } else if state.show.is_some() {
+    } else if state.is_presenting() {
         navigate_talk::resume(state);
     } else {
         state.say("This is the home screen. Press q to quit.");
@@ -99,7 +99,7 @@ fn leave_view(state: &mut State) {
 
 /// Returns to where the run was opened from.
 fn leave_run(state: &mut State) {
-    if state.show.is_some() {
+    if state.is_presenting() {
         navigate_talk::resume(state);
     } else if state.lab.as_ref().is_some_and(|lab| lab.incident.is_parked()) {
         return_to_incident(state);
@@ -124,13 +124,13 @@ fn leave_run(state: &mut State) {
 }
 
 pub(crate) fn step_back(state: &mut State) {
-    if state.over.is_none()
+    if !state.has_overlay()
         && open_explanation::jump_to_steepest_rise(state, Action::PreviousMilestone)
     {
         return;
     }
     let action = match state.front() {
-        _ if state.over.is_some() => Action::Back,
+        _ if state.has_overlay() => Action::Back,
         Front::Home if !state.context().is_in_home_list => {
             return state.say("This is the home screen.");
         }
@@ -147,7 +147,7 @@ pub(crate) fn step_back(state: &mut State) {
 }
 
 pub(crate) fn open_lab(state: &mut State) {
-    if matches!(state.over, Some(Overlay::Board(Board::Switches(_)) | Overlay::Share(_))) {
+    if matches!(state.overlay(), Some(Overlay::Board(Board::Switches(_)) | Overlay::Share(_))) {
         return state.close_overlay();
     }
     match state.front() {

@@ -106,7 +106,7 @@ fn report_setback(state: &mut State, setback: Option<Setback>) {
 /// Handles a key press that has a meaning on the open lesson's current page. Returns whether the
 /// key was consumed.
 pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
-    let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
+    let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise()) else { return false };
     let key: Key = key.into();
     if let Some(input) = lesson.choice_for_key(key.code).filter(|_| !key.held.control) {
         step(state, input);
@@ -124,7 +124,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 /// had.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let Some(lab) = state.shown_lab() else { return false };
-    let Some(lesson) = &lab.guide else { return false };
+    let Some(lesson) = lab.exercise() else { return false };
     let count = exercise::blocks::open_choices(&lesson.page.blocks).len();
     match command {
         Command::OPEN if let Some(index) = lesson.selected => choose(state, index),
@@ -180,7 +180,7 @@ pub(in crate::tui) fn practise(state: &mut State, lesson: &str) {
 /// screen.
 pub(crate) fn scroll(state: &mut State, rows: isize) -> bool {
     let hidden = hidden_rows(state);
-    let lesson = state.shown_lab().and_then(|lab| lab.guide.as_mut()).filter(|_| hidden > 0);
+    let lesson = state.shown_lab().and_then(|lab| lab.exercise_mut()).filter(|_| hidden > 0);
     lesson.map(|lesson| lesson.scroll = scroll::by(lesson.scroll, rows, hidden)).is_some()
 }
 
@@ -196,9 +196,9 @@ pub(crate) fn hidden_rows(state: &State) -> usize {
 
 /// Passes a learner's input to the open lesson and saves their progress.
 pub fn step(state: &mut State, input: Input) {
-    let is_explained = matches!(state.over, Some(Overlay::Why));
+    let is_explained = matches!(state.overlay(), Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return };
-    let Some(lesson) = &lab.guide else { return };
+    let Some(lesson) = lab.exercise() else { return };
     match lesson.attempt().map(|attempt| attempt.phase) {
         _ if input != Input::Next => {}
         Some(Phase::Playing) => {
@@ -207,7 +207,7 @@ pub fn step(state: &mut State, input: Input) {
         }
         Some(Phase::Missed) => return step(state, Input::Restart),
         Some(Phase::Reached) if is_explained => {
-            state.over = None;
+            state.clear_overlay();
             return pass_on(state, input);
         }
         Some(Phase::Reached) if lesson.task_explanation().is_some() => {
@@ -239,7 +239,7 @@ pub fn step(state: &mut State, input: Input) {
 fn pass_on(state: &mut State, input: Input) {
     let Some(lab) = state.shown_lab() else { return };
     let refused = lab.step_lesson(input);
-    let is_over = lab.guide.as_ref().is_some_and(|lesson| lesson.tutor().is_over());
+    let is_over = lab.exercise().is_some_and(|lesson| lesson.tutor().is_over());
     save_progress(state);
     if is_over {
         // Clear the home screen's cached list, so that it is rebuilt with this lesson marked as
@@ -255,7 +255,7 @@ fn pass_on(state: &mut State, input: Input) {
 
 /// Saves a task as soon as it is solved, because the learner may leave without its explanation.
 pub(in crate::tui::app) fn save_if_solved(state: &mut State) {
-    let lesson = state.lab.as_mut().and_then(|lab| lab.guide.as_mut());
+    let lesson = state.lab.as_mut().and_then(|lab| lab.exercise_mut());
     if lesson.is_some_and(|lesson| lesson.pass_if_solved()) {
         save_progress(state);
         state.home.listed = None;
@@ -265,9 +265,9 @@ pub(in crate::tui::app) fn save_if_solved(state: &mut State) {
 /// Saves the learner's progress.
 fn save_progress(state: &mut State) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
-    let lesson = lab.guide.as_ref().filter(|controller| controller.review.is_none());
+    let lesson = lab.exercise().filter(|controller| controller.review.is_none());
     let progress = lesson.map(|controller| controller.tutor().progress(lab.session()));
-    let Some((controller, progress)) = lab.guide.as_mut().zip(progress) else { return };
+    let Some((controller, progress)) = lab.exercise_mut().zip(progress) else { return };
     let before = controller.save_error.take();
     controller.save_error = (state.options.keep)(&controller.name, &progress).err();
     if let Some(why) = controller.save_error.clone().filter(|_| controller.save_error != before) {
@@ -290,7 +290,7 @@ pub(crate) fn reload(state: &mut State) {
         course_lesson.into_iter().for_each(|course_lesson| screen.revise(course_lesson));
     }
     let Some(lab) = &mut state.lab else { return };
-    let Some(controller) = &mut lab.guide else { return };
+    let Some(controller) = lab.exercise_mut() else { return };
     let Some(own) = state.own.iter().find(|own| own.name() == controller.name) else { return };
     controller.file_error.clone_from(&own.wrong);
     let changed = own.lesson.as_ref().filter(|lesson| *lesson != controller.tutor().lesson());
@@ -304,7 +304,7 @@ pub(crate) fn reload(state: &mut State) {
 }
 
 fn ask_for_a_reason(state: &mut State) {
-    let lesson = state.shown_lab().and_then(|lab| lab.guide.as_ref());
+    let lesson = state.shown_lab().and_then(|lab| lab.exercise());
     if lesson.is_some_and(|lesson| lesson.wants_a_reason()) {
         state.ask(Prompt::text(Ask::Reason));
     }
@@ -312,7 +312,7 @@ fn ask_for_a_reason(state: &mut State) {
 
 /// Handles a key while the glossary is open.
 pub(crate) fn handle_glossary_key(state: &mut State, key: Key) {
-    if let Some(Overlay::Glossary(lookup)) = &mut state.over
+    if let Some(Overlay::Glossary(lookup)) = state.overlay_mut()
         && !lookup.handle_key(key)
     {
         state.close_overlay();
@@ -321,7 +321,7 @@ pub(crate) fn handle_glossary_key(state: &mut State, key: Key) {
 
 /// Moves the selection among `count` choices.
 fn select(state: &mut State, by: isize, count: usize) {
-    if let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_mut()) {
+    if let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise_mut()) {
         let moved = |index: usize| index.saturating_add_signed(by).min(count - 1);
         lesson.selected = Some(lesson.selected.map_or(0, moved));
     }

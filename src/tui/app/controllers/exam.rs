@@ -26,7 +26,7 @@ pub(super) fn show_saved_result(state: &mut State) -> bool {
 /// Shows the result of the attempt that has just ended, even if it could not be saved.
 pub(super) fn show_new_result(state: &mut State) {
     let Some(lab) = state.lab.as_deref() else { return };
-    let Some(lesson) = lab.guide.as_ref().filter(|lesson| lesson.name == EXAM) else { return };
+    let Some(lesson) = lab.exercise().filter(|lesson| lesson.name == EXAM) else { return };
     if let Some(result) = ExamResult::of(&lesson.tutor().progress(lab.session()), &state.options) {
         state.replace_run(result);
     }
@@ -34,7 +34,7 @@ pub(super) fn show_new_result(state: &mut State) {
 
 /// Opens the case that the current step announces. Returns whether there is one to solve.
 pub(super) fn open_case(state: &mut State) -> bool {
-    let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
+    let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise()) else { return false };
     let (tutor, step) = (lesson.tutor(), lesson.tutor().current_step().name());
     let case = match &*lesson.name {
         _ if tutor.given(step).is_some() => None,

@@ -8,12 +8,12 @@ use crate::tui::screen_context::startup_options::HomeEntry;
 
 /// Returns the home screen entries for the user's lessons.
 pub fn listed(state: &State) -> impl Iterator<Item = HomeEntry> {
-    state.own.iter().map(UserLesson::home_entry)
+    state.user_lessons().iter().map(UserLesson::home_entry)
 }
 
 /// Finds a user's lesson by name.
 pub fn find<'a>(state: &'a State, name: &str) -> Option<&'a UserLesson> {
-    state.own.iter().find(|own| own.name() == name)
+    state.user_lessons().iter().find(|own| own.name() == name)
 }
 
 /// Reloads the user's lessons. Returns whether any changed.

@@ -11,7 +11,6 @@ use crate::tui::input::command::Command;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::lab::{Lab, PlaybackBounds};
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
-use crate::tui::screen_context::OpenScreen;
 use crate::tui::screen_context::front::Front;
 use crate::tui::talk::presenter::TalkMode;
 
@@ -26,7 +25,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
         return;
     }
     let is_asking = is_at_question(state);
-    let Some(show) = &mut state.show else { return };
+    let Some(show) = state.presenter_mut() else { return };
     match action {
         TalkAction::Next => advance(state),
         TalkAction::Previous => back(state),
@@ -60,7 +59,7 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
 fn open_lab(state: &mut State) {
     perform(state, TalkAction::Experiment);
     let Some(lab) = &mut state.lab else { return };
-    let is_open = state.show.as_ref().is_some_and(|show| show.mode == TalkMode::Experiment);
+    let is_open = state.show.as_deref().is_some_and(|show| show.mode == TalkMode::Experiment);
     if is_open && !lab.session().scenario().is_scripted() {
         lab.leave_slide();
         state.toast = None;
@@ -70,7 +69,7 @@ fn open_lab(state: &mut State) {
 
 /// Like `open_lab`. Of several runs, it opens the first that has a cluster to experiment with.
 pub(crate) fn open_cluster(state: &mut State) {
-    let runs = state.show.as_ref().map_or(&[][..], |show| show.runs());
+    let runs = state.presenter().map_or(&[][..], |show| show.runs());
     let place = runs.iter().position(|(_, session)| session.scenario().nodes > 1);
     open_lab(state);
     open_run_of_slide(state, place.unwrap_or(0));
@@ -78,7 +77,7 @@ pub(crate) fn open_cluster(state: &mut State) {
 
 /// Opens the next of the slide's runs in the lab. Returns whether the slide has several.
 pub(crate) fn open_next_run(state: &mut State) -> bool {
-    let Some(show) = state.show.as_ref().filter(|show| !show.runs().is_empty()) else {
+    let Some(show) = state.presenter().filter(|show| !show.runs().is_empty()) else {
         return false;
     };
     open_run_of_slide(state, (show.opened_run + 1) % show.runs().len());
@@ -86,7 +85,7 @@ pub(crate) fn open_next_run(state: &mut State) -> bool {
 }
 
 fn open_run_of_slide(state: &mut State, place: usize) {
-    let Some(show) = state.show.as_mut().filter(|show| show.mode == TalkMode::Experiment) else {
+    let Some(show) = state.presenter_mut().filter(|show| show.mode == TalkMode::Experiment) else {
         return;
     };
     let Some((title, session)) = show.runs().get(place).cloned() else { return };
@@ -100,7 +99,7 @@ fn open_run_of_slide(state: &mut State, place: usize) {
 
 /// Says how to get to the slide's next run, if it has several.
 pub(crate) fn offer_of_next_run(state: &State) -> Option<String> {
-    let show = state.show.as_ref()?;
+    let show = state.presenter()?;
     let (title, _) = show.runs().iter().cycle().nth(show.opened_run + 1)?;
     let key = state.context().hints().name(Command::OpenLab);
     Some(format!("{key} opens the slide's run \"{title}\"."))
@@ -125,9 +124,7 @@ pub(crate) fn take_over_run(state: &mut State, command: Command) {
             command,
             Command::BACK | Command::OPEN | Command::Action(Action::Talk(_) | Action::Page(_))
         );
-    if !is_for_slide
-        && is_uncovered(state)
-        && state.show.as_ref().is_some_and(|it| it.deck.is_some())
+    if !is_for_slide && is_uncovered(state) && state.presenter().is_some_and(|it| it.deck.is_some())
     {
         if matches!(command, Command::Action(Action::Class(_) | Action::Inject(..))) {
             open_cluster(state);
@@ -141,7 +138,7 @@ pub(crate) fn take_over_run(state: &mut State, command: Command) {
 
 /// Plays the motion of the slide, if it has not ended.
 pub(crate) fn play_slide(state: &mut State, real_us: u64) {
-    if let Some(show) = &mut state.show
+    if let Some(show) = state.presenter_mut()
         && let Some(played_us) = show.played_us
     {
         show.play_slide(played_us + real_us.min(motion::FRAME_US));
@@ -150,32 +147,32 @@ pub(crate) fn play_slide(state: &mut State, real_us: u64) {
 
 /// Shows the talk again if the speaker has blanked the screen. Returns whether it was blank.
 pub(super) fn unblank(state: &mut State) -> bool {
-    state.show.as_mut().is_some_and(|show| std::mem::take(&mut show.is_blank))
+    state.presenter_mut().is_some_and(|show| std::mem::take(&mut show.is_blank))
 }
 
 /// Returns whether the screen shows the talk's scripted run, unchanged by the speaker.
 pub(super) fn is_on_script(state: &State) -> bool {
-    let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return false };
-    state.place == OpenScreen::Lab && show.has_put(lab)
+    let (Some(show), Some(lab)) = (state.presenter(), &state.lab) else { return false };
+    state.is_in_lab() && show.has_put(lab)
 }
 
 /// Returns whether the screen shows the talk's current step, with nothing opened over it.
 pub(super) fn is_uncovered(state: &State) -> bool {
     let is_covered = state.lab.as_ref().is_some_and(|lab| {
         let has_page = lab.incident.shown().is_some_and(|player| player.page != Page::Cascade);
-        has_page || lab.details || lab.other.is_some() || lab.watcher.is_some()
+        has_page || lab.details || lab.is_comparing() || lab.viewpoint().is_some()
     });
-    is_on_script(state) && state.over.is_none() && !is_covered
+    is_on_script(state) && !state.has_overlay() && !is_covered
 }
 
 /// Returns whether the talk is paused at a question.
 pub(super) fn is_at_question(state: &State) -> bool {
-    is_on_script(state) && state.show.as_ref().is_some_and(|show| show.stop.phase == Phase::Begins)
+    is_on_script(state) && state.presenter().is_some_and(|show| show.stop.phase == Phase::Begins)
 }
 
 /// Returns whether the prompt for entering the audience's vote counts is open.
 pub(crate) fn is_vote_prompt_open(state: &State) -> bool {
-    matches!(state.over, Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, .. })))
+    matches!(state.overlay(), Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, .. })))
 }
 
 /// Records the audience vote counts typed into the open prompt, and closes the prompt.
@@ -183,7 +180,8 @@ pub(crate) fn is_vote_prompt_open(state: &State) -> bool {
 /// If the counts are invalid, shows why and returns `false`. A second call then discards them, so
 /// that a speaker who has only a presentation remote can still move on.
 fn submit_counts(state: &mut State) -> bool {
-    let Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, input, wrong })) = &state.over else {
+    let Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, input, wrong })) = state.overlay()
+    else {
         return true;
     };
     let text = input.value().trim().to_owned();
@@ -191,18 +189,18 @@ fn submit_counts(state: &mut State) -> bool {
         && wrong.is_none()
         && let Err(why) = record_votes(state, &text)
     {
-        if let Some(Overlay::Prompt(Prompt::Text { wrong, .. })) = &mut state.over {
+        if let Some(Overlay::Prompt(Prompt::Text { wrong, .. })) = state.overlay_mut() {
             *wrong = Some(format!("{why}. Press the key again to continue without this vote."));
         }
         return false;
     }
-    state.over = None;
+    state.clear_overlay();
     true
 }
 
 /// Returns to the talk's current step, unless it is already shown.
 pub(crate) fn resume(state: &mut State) {
-    let Some(stop) = state.show.as_ref().map(|show| show.stop) else { return };
+    let Some(stop) = state.presenter().map(|show| show.stop) else { return };
     if !is_uncovered(state) && !is_vote_prompt_open(state) {
         stand(state, stop);
     }
@@ -210,16 +208,16 @@ pub(crate) fn resume(state: &mut State) {
 
 /// Returns whether the run is still playing towards the point at which the talk pauses next.
 pub(crate) fn is_playing_to_stop(state: &State) -> bool {
-    let cue = state.lab.as_ref().and_then(|lab| lab.cue);
+    let cue = state.lab.as_ref().and_then(|lab| lab.talk_bounds());
     cue.is_some_and(|cue| cue.until.is_some())
-        || state.show.as_ref().is_some_and(|it| it.played_us.is_some())
+        || state.presenter().is_some_and(|it| it.played_us.is_some())
 }
 
 /// Advances the talk to its next pause. If the run is still playing, skips to the end of that
 /// playback instead.
 fn advance(state: &mut State) {
     let is_playing_to_stop = is_playing_to_stop(state);
-    let Some(show) = &state.show else { return };
+    let Some(show) = state.presenter() else { return };
     let (here, next) = (show.stop, show.talk.after(show.stop));
     match next {
         _ if is_playing_to_stop => stand(state, here),
@@ -234,7 +232,7 @@ fn advance(state: &mut State) {
 
 /// Goes back to the previous position at which the talk pauses.
 fn back(state: &mut State) {
-    let Some(show) = &state.show else { return };
+    let Some(show) = state.presenter() else { return };
     let before = show.talk.before(show.stop).unwrap_or(show.stop);
     stand(state, before);
 }
@@ -242,14 +240,14 @@ fn back(state: &mut State) {
 /// Replays the talk's current step. If the speaker has changed or left the scripted run, restores
 /// it at the current position instead.
 fn replay_step(state: &mut State) {
-    let Some(stop) = state.show.as_ref().map(|show| show.stop) else { return };
+    let Some(stop) = state.presenter().map(|show| show.stop) else { return };
     if is_on_script(state) { play(state, stop) } else { stand(state, stop) }
 }
 
 /// Shows the run as it is at a position in the talk, without playing the events that lead there.
 pub fn stand(state: &mut State, stop: TalkPosition) {
     let meter = state.app().meter();
-    let Some(show) = &mut state.show else { return };
+    let Some(show) = state.presenter_mut() else { return };
     if show.deck.as_mut().is_some_and(|deck| !deck.reach(stop, &meter)) {
         // A talk that has shown no slide yet has none to stay on.
         state.show.take_if(|show| show.slide.is_none());
@@ -262,7 +260,7 @@ pub fn stand(state: &mut State, stop: TalkPosition) {
 
 /// Applies a talk step's commands and plays its run up to the given position.
 fn play(state: &mut State, stop: TalkPosition) {
-    let Some(show) = &mut state.show else { return };
+    let Some(show) = state.presenter_mut() else { return };
     if show.deck.is_some() {
         stand(state, stop);
         if state.app().meter().has_stopped() {
@@ -290,7 +288,7 @@ fn play(state: &mut State, stop: TalkPosition) {
 }
 
 fn show_run(state: &mut State, stop: TalkPosition, session: Session, cue: PlaybackBounds) {
-    let Some(show) = &mut state.show else { return };
+    let Some(show) = state.presenter_mut() else { return };
     let lab = show.go_to(stop, session, cue);
     let kept = show.kept();
     // Whatever the speaker has opened meanwhile is part of the experiment.
@@ -311,7 +309,7 @@ fn save_progress(state: &mut State, kept: &SavedTalk) {
 /// Pauses the run once playback has reached the talk's current position.
 pub(crate) fn pause_if_reached(state: &mut State) {
     let (Some(show), Some(lab)) = (&mut state.show, &mut state.lab) else { return };
-    let Some(PlaybackBounds { until: Some(until), .. }) = lab.cue else { return };
+    let Some(PlaybackBounds { until: Some(until), .. }) = lab.talk_bounds() else { return };
     if lab.session().clock() < until || lab.session().in_past() {
         return;
     }
@@ -329,7 +327,7 @@ pub(crate) fn pause_if_reached(state: &mut State) {
 /// # Errors
 /// Returns a message for the user if `text` is invalid.
 pub(crate) fn record_votes(state: &mut State, text: &str) -> Result<(), String> {
-    let Some(show) = &mut state.show else { return Ok(()) };
+    let Some(show) = state.presenter_mut() else { return Ok(()) };
     show.count_votes(text)?;
     let (kept, is_first) = (show.kept(), !show.votes().is_some_and(Votes::are_both_in));
     state.toast = None;
@@ -346,7 +344,7 @@ pub(crate) fn record_votes(state: &mut State, text: &str) -> Result<(), String> 
 #[cfg(feature = "terminal")]
 pub(crate) fn run_notes_command(state: &mut State) -> bool {
     let Some(asked) = (state.options.asked)() else { return false };
-    let Some(show) = &state.show else { return false };
+    let Some(show) = state.presenter() else { return false };
     match crate::tui::talk::notes_window_commands::parse(&asked) {
         Some(action) => perform(state, action),
         None if show.answer_count() > 0 => {

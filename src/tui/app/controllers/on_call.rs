@@ -30,7 +30,7 @@ pub(crate) fn open(state: &mut State, number: Option<CaseNumber>, level: Option<
 /// Opens the guided case as practice, which leads to another case instead of the exam.
 pub(super) fn open_guided(state: &mut State) {
     drive_lesson::open(state, GUIDED_CASE);
-    if let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_mut()) {
+    if let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise_mut()) {
         lesson.leads_to_case = lesson.name == GUIDED_CASE;
     }
 }

@@ -16,7 +16,7 @@ use crate::tui::lab::remedy_search::{NO_FIX, RemedySearch};
 
 /// Opens the explanation of the selected error or failure, or else of the subject.
 pub(crate) fn open(state: &mut State) {
-    let is_open = matches!(state.over, Some(Overlay::Why));
+    let is_open = matches!(state.overlay(), Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return };
     if !is_open {
         lab.finish_playing_attempt();
@@ -30,7 +30,7 @@ pub(crate) fn open(state: &mut State) {
     }
     let subject = lab.subject();
     // The panel covers the cluster, so the run must not go on behind it. A lesson keeps control.
-    lab.running &= lab.guide.is_some();
+    lab.running &= lab.is_in_exercise();
     lab.why.is_waiting = lab.is_subject_pending();
     if lab.jump.is_some() {
         // `refresh` opens the explanation when the run has got there.
@@ -51,7 +51,7 @@ pub(crate) fn open(state: &mut State) {
             answer(lab);
         }
     }
-    state.over = Some(Overlay::Why);
+    state.set_overlay(Overlay::Why);
 }
 
 /// Opens the explanation at the end of a task, on the event that has met its goal.
@@ -122,7 +122,7 @@ fn answer(lab: &mut Lab) {
             lab.chains.insert(0, chain);
             let is_known =
                 |search: &&mut RemedySearch| search.finding.same(&finding) && search.is_known();
-            match lab.helps.as_mut().filter(is_known) {
+            match lab.remedy_search_mut().filter(is_known) {
                 Some(search) => search.pause(false),
                 None => lab.search_for_fix(&finding),
             }
@@ -133,9 +133,9 @@ fn answer(lab: &mut Lab) {
 
 /// Closes the explanation, and resumes the run if that was playing.
 pub(crate) fn close(state: &mut State) {
-    state.over = None;
+    state.clear_overlay();
     if let Some(lab) = state.shown_lab() {
-        lab.running |= std::mem::take(&mut lab.why.resumes) && lab.guide.is_none();
+        lab.running |= std::mem::take(&mut lab.why.resumes) && !lab.is_in_exercise();
     }
 }
 
@@ -193,7 +193,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             super::drive_lesson::step(state, Input::Next);
         }
         _ => {
-            state.over = None;
+            state.clear_overlay();
             return command == Command::OPEN;
         }
     }
@@ -229,14 +229,14 @@ fn select_step(state: &mut State, action: Action) -> bool {
         (Action::Move(Arrow::Up), false) => {
             lab.why.cursor = WhyCursor { sentence: Some(selected.saturating_sub(1)), ..here }
         }
-        (Action::Open, false) if lab.guide.is_none() => {
+        (Action::Open, false) if !lab.is_in_exercise() => {
             let here = lab.session().position().moves;
             lab.seek(Seek::Time(at));
             (lab.running, lab.why.jump_origin) =
                 (false, Some((lab.session().position().moves, here)));
             lab.refresh();
             let back = state.keymap.key(Action::PreviousMilestone);
-            state.over = None;
+            state.clear_overlay();
             state.say(format!("This is the run at {at}. Press {back} to go back."));
         }
         _ => return false,
@@ -247,11 +247,11 @@ fn select_step(state: &mut State, action: Action) -> bool {
 /// Handles the two keys that seek to the moment at which the explained failure's probability rose
 /// most steeply, and back to the previous position. Returns whether the action was handled.
 pub(crate) fn jump_to_steepest_rise(state: &mut State, action: Action) -> bool {
-    let is_asked = matches!(state.over, Some(Overlay::Why));
+    let is_asked = matches!(state.overlay(), Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return false };
     let here = lab.session().position().moves;
-    let moment = lab.helps.as_ref().and_then(|search| search.odds.as_ref()?.1);
-    let jumped = lab.helps.as_ref().and_then(|search| search.jumped);
+    let moment = lab.remedy_search().and_then(|search| search.odds.as_ref()?.1);
+    let jumped = lab.remedy_search().and_then(|search| search.jumped);
     let message = match (action, moment, lab.why.jump_origin.or(jumped)) {
         (Action::NextMilestone, Some(at), _) if is_asked => {
             lab.seek(Seek::Time(at));
@@ -272,7 +272,7 @@ pub(crate) fn jump_to_steepest_rise(state: &mut State, action: Action) -> bool {
     if let Some(lab) = state.shown_lab() {
         lab.refresh();
     }
-    state.over = None;
+    state.clear_overlay();
     state.say(message);
     true
 }
@@ -289,7 +289,7 @@ pub(crate) fn rerun_with_fix(state: &mut State) {
     if is_known && !lab.awaits_fix() {
         return show_defence(state);
     }
-    if !matches!(state.over, Some(Overlay::Why)) {
+    if !matches!(state.overlay(), Some(Overlay::Why)) {
         open(state);
     }
     if let (Some(Overlay::Why), Some(lab)) = (&state.over, &mut state.lab) {
@@ -300,7 +300,7 @@ pub(crate) fn rerun_with_fix(state: &mut State) {
 /// Where no change prevents the failure, shows the defence against the fault's class instead.
 fn show_defence(state: &mut State) {
     let reason = Command::from(Action::Remedy).unavailable_reason(&state.context());
-    if matches!(state.over, Some(Overlay::Why)) {
+    if matches!(state.overlay(), Some(Overlay::Why)) {
         close(state);
     }
     let Some(lab) = state.shown_lab() else { return };
@@ -314,13 +314,13 @@ fn show_defence(state: &mut State) {
 
 /// Opens the fix that the user has asked for, or says that there is none, once the search is over.
 pub(crate) fn open_wanted_fix(state: &mut State) {
-    let is_open = matches!(state.over, Some(Overlay::Why));
+    let is_open = matches!(state.overlay(), Some(Overlay::Why));
     let Some(lab) = state.shown_lab().filter(|lab| lab.why.wants_fix) else { return };
     lab.why.wants_fix = is_open && lab.awaits_fix();
     if !is_open || lab.why.wants_fix {
         return;
     }
-    if lab.helps.as_ref().is_some_and(|search| search.best.is_some()) {
+    if lab.remedy_search().is_some_and(|search| search.best.is_some()) {
         rerun_with_fix(state);
     } else {
         show_defence(state);

@@ -49,7 +49,7 @@ pub(crate) fn show(state: &mut State, action: Action) {
         }
         _ => Board::Switches(0),
     };
-    state.over = Some(Overlay::Board(board));
+    state.set_overlay(Overlay::Board(board));
 }
 
 /// Closes the open full-screen page, and returns to the page that opened it, if any.
@@ -63,7 +63,7 @@ pub(crate) fn go_back(state: &mut State) {
 
 /// Closes all full-screen pages.
 pub(crate) fn leave(state: &mut State) {
-    while state.over.is_some() {
+    while state.has_overlay() {
         go_back(state);
     }
 }
@@ -132,7 +132,7 @@ pub(in crate::tui::app) fn start_with_fault(state: &mut State, digit: char) {
 /// Returns `false` if the command is left to the application.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let switches = switch_count(state);
-    let Some(Overlay::Board(board)) = &mut state.over else { return false };
+    let Some(Overlay::Board(board)) = state.overlay_mut() else { return false };
     let is_own = command.applies_in(board.scope()) && !command.is_global();
     match board.handle(command, switches) {
         None if is_own => app::keys::refuse(state),
@@ -154,7 +154,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
 
 /// Lets the open full-screen page compute its results until it is time to draw the next frame.
 pub(crate) fn tick(state: &mut State, out_of_time: &mut dyn FnMut() -> bool) {
-    if let Some(Overlay::Board(board)) = &mut state.over {
+    if let Some(Overlay::Board(board)) = state.overlay_mut() {
         board.compute_results(out_of_time);
     }
 }

@@ -52,7 +52,7 @@ pub(crate) fn play(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut(
 /// Returns to the lab, or starts a cluster if what is open is something else.
 pub(crate) fn open_lab(state: &mut State) {
     let is_free = |lab: &Lab| lab.user_controls_time() && lab.incident.shown().is_none();
-    if state.lab.as_deref().is_some_and(is_free) && state.show.is_none() {
+    if state.lab.as_deref().is_some_and(is_free) && !state.is_presenting() {
         state.place = OpenScreen::Lab;
     } else {
         state.discard_run(State::open_running_cluster);

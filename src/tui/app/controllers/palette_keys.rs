@@ -13,7 +13,7 @@ use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, PaletteRequest};
 
 /// Closes the search palette and performs the action of its result at index `place`.
 pub(crate) fn choose(state: &mut State, place: usize) {
-    let Some(Overlay::Palette(palette)) = &state.over else { return };
+    let Some(Overlay::Palette(palette)) = state.overlay() else { return };
     let text = palette.input.value().to_owned();
     let entry = Entry::read(&text);
     if let Some(entry) = entry.filter(Entry::has_value) {
@@ -25,7 +25,7 @@ pub(crate) fn choose(state: &mut State, place: usize) {
     if palette.is_sentence(&state.context()) {
         // A wrong sentence stays, with its error beneath it.
         if state.lab.as_ref().is_some_and(|lab| lab.read_sentence(&text).is_ok()) {
-            state.over = None;
+            state.clear_overlay();
             super::manual::say(state, &text);
         }
         return;
@@ -61,7 +61,7 @@ pub(super) fn list_places(state: &mut State) {
 
 /// Completes the name of the first setting from index `place` on.
 fn complete(state: &mut State, place: usize) {
-    let Some(Overlay::Palette(palette)) = &mut state.over else { return };
+    let Some(Overlay::Palette(palette)) = state.overlay_mut() else { return };
     let Some(item) = palette.found.iter().skip(place).find(|item| item.is_setting()) else {
         return;
     };
@@ -75,7 +75,7 @@ fn complete(state: &mut State, place: usize) {
 
 /// Lists the results for the search's text.
 fn update(state: &mut State) {
-    let Some(Overlay::Palette(palette)) = &state.over else { return };
+    let Some(Overlay::Palette(palette)) = state.overlay() else { return };
     let text = palette.input.value().to_owned();
     let found = match Entry::read(&text) {
         None => find(state, &text),
@@ -90,7 +90,7 @@ fn update(state: &mut State) {
             }
         }
     };
-    if let Some(Overlay::Palette(palette)) = &mut state.over {
+    if let Some(Overlay::Palette(palette)) = state.overlay_mut() {
         palette.found = found;
         palette.selected = 0;
     }
@@ -116,7 +116,7 @@ pub fn find(state: &State, query: &str) -> Vec<Item> {
 
 /// Recalls an earlier setting if the key asks for one. Returns whether it has.
 fn recall(state: &mut State, key: Key) -> bool {
-    let Some(Overlay::Palette(palette)) = &state.over else { return false };
+    let Some(Overlay::Palette(palette)) = state.overlay() else { return false };
     let text = palette.input.value().to_owned();
     let recalled = match key.code {
         // Further down, the key moves through the results.
@@ -136,7 +136,7 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
     if recall(state, key) {
         return update(state);
     }
-    let Some(Overlay::Palette(palette)) = &mut state.over else { return };
+    let Some(Overlay::Palette(palette)) = state.overlay_mut() else { return };
     match palette.handle_key(key) {
         PaletteRequest::Nothing => {}
         PaletteRequest::Close => state.close_overlay(),

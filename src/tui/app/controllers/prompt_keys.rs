@@ -19,7 +19,7 @@ const INPUT_LEN_MAX: usize = REASON_CHARS_MAX;
 
 /// Handles a command in a list prompt.
 fn handle_list_command(state: &mut State, command: Option<Command>) {
-    let Some(Overlay::Prompt(prompt)) = &mut state.over else { return };
+    let Some(Overlay::Prompt(prompt)) = state.overlay_mut() else { return };
     if let Some(key @ (Command::Smaller | Command::Larger)) = command
         && let Prompt::Other { items, selected } = prompt
         && let Some(row) = items.get(*selected).cloned()
@@ -35,7 +35,7 @@ fn handle_list_command(state: &mut State, command: Option<Command>) {
     };
     let last = count.saturating_sub(1);
     match command {
-        Some(Command::BACK | Command::StepBack) => state.over = None,
+        Some(Command::BACK | Command::StepBack) => state.clear_overlay(),
         Some(Command::UP) => *selected = selected.saturating_sub(1),
         Some(Command::DOWN) => *selected = (*selected + 1).min(last),
         Some(Command::PAGE_UP) => *selected = scroll::by(*selected, -PAGE_ROWS, last),
@@ -70,7 +70,7 @@ pub(crate) fn choose(state: &mut State, place: usize) {
 /// Handles a key press in the open prompt.
 pub(crate) fn handle_key(state: &mut State, key: Key) {
     let command = state.keymap.dialog_command(Scope::Lab, key);
-    let Some(Overlay::Prompt(prompt)) = &mut state.over else { return };
+    let Some(Overlay::Prompt(prompt)) = state.overlay_mut() else { return };
     match prompt {
         Prompt::Variant(digit) => {
             let digit = *digit;
@@ -78,7 +78,7 @@ pub(crate) fn handle_key(state: &mut State, key: Key) {
         }
         Prompt::Text { ask, input, wrong } => match key.code {
             Code::Esc if *ask == Ask::Reason => submit(state, Ask::Reason, ""),
-            Code::Esc => state.over = None,
+            Code::Esc => state.clear_overlay(),
             Code::Enter => {
                 let (ask, answer) = (*ask, input.value().trim().to_owned());
                 submit(state, ask, &answer);
@@ -112,7 +112,7 @@ fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Optio
     };
     let first = action::menu_variants(digit, state.scenario()).next().map(|(_, variant)| variant);
     if let Some(variant) = wanted.or(first.filter(|_| is_same_class)) {
-        state.over = None;
+        state.clear_overlay();
         return app::update(state, Action::Inject(digit, variant.letter));
     }
     let selected = &mut state.app_mut().variant_index;
@@ -123,7 +123,7 @@ fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Optio
             let place = *selected;
             choose(state, place);
         }
-        Some(Command::BACK | Command::StepBack) => state.over = None,
+        Some(Command::BACK | Command::StepBack) => state.clear_overlay(),
         Some(command @ (Command::HELP | Command::PALETTE)) => app::perform(state, command),
         _ => state.say("No variant has that letter. Esc cancels."),
     }
@@ -132,7 +132,7 @@ fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Optio
 fn submit(state: &mut State, asked: Ask, answer: &str) {
     let done = match asked {
         Ask::Reason => {
-            state.over = None;
+            state.clear_overlay();
             controllers::drive_lesson::step(
                 state,
                 crate::lessons::Input::Reason(answer.to_owned()),
@@ -150,14 +150,14 @@ fn submit(state: &mut State, asked: Ask, answer: &str) {
         Ask::Hands => controllers::navigate_talk::record_votes(state, answer),
         Ask::Seed => match answer.parse::<u64>() {
             Ok(seed) => {
-                state.over = None;
+                state.clear_overlay();
                 return state.discard_run(move |state| restart(state, Some(seed)));
             }
             Err(_) => Err(format!("`{answer}` is not a seed. Enter a whole number, such as 7.")),
         },
     };
     match (done, &mut state.over) {
-        (Ok(()), _) => state.over = None,
+        (Ok(()), _) => state.clear_overlay(),
         (Err(message), Some(Overlay::Prompt(Prompt::Text { wrong, .. }))) => *wrong = Some(message),
         (Err(message), _) => state.say(message),
     }

@@ -48,7 +48,7 @@ fn next_question(state: &mut State, mut review: Review) {
 
 /// Records the result of the current question and moves to the next.
 pub(crate) fn finish_question(state: &mut State) {
-    let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_mut()) else { return };
+    let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise_mut()) else { return };
     let Some((topic, mut review)) = lesson.review.take() else { return };
     let is_right = lesson.answered_correctly(topic.question);
     review.results.push((topic.lesson, is_right));

@@ -14,7 +14,7 @@ use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 /// Handles a key during a talk. Returns whether the key was consumed.
 pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     let key = key.into();
-    if state.show.is_none() {
+    if !state.is_presenting() {
         return false;
     }
     let is_digit = matches!(key.code, Code::Char('0'..='9')) && key.held == Modifiers::NONE;
@@ -51,8 +51,8 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
 /// Types pasted text into the prompt for audience vote counts. If the talk is at a question and the
 /// text is a valid set of counts, opens that prompt first. Returns whether the text was consumed.
 pub(crate) fn paste(state: &mut State, text: &str) -> bool {
-    let answers = state.show.as_ref().map_or(0, |show| show.answer_count());
-    if state.over.is_none()
+    let answers = state.presenter().map_or(0, |show| show.answer_count());
+    if !state.has_overlay()
         && is_at_question(state)
         && Votes::default().count(text, answers).is_ok()
     {
@@ -74,7 +74,7 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
         let edits = matches!(key.code, Code::Enter | Code::Esc | Code::Backspace);
         return !edits && !matches!(key.code, Code::Char('0'..='9' | ' ' | ','));
     }
-    if state.has_text_input() || matches!(state.over, Some(Overlay::Prompt(_))) {
+    if state.has_text_input() || matches!(state.overlay(), Some(Overlay::Prompt(_))) {
         let is_remote = matches!(key.code, Code::PageDown | Code::PageUp | Code::F(_));
         return is_remote && action != TalkAction::Vote;
     }
@@ -83,7 +83,7 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
     // always control the talk.
     let is_shared =
         !matches!(state.keymap.action(key), None | Some(Action::Page(_) | Action::Again));
-    let has_votes = state.show.as_ref().is_some_and(|show| show.votes().is_some());
+    let has_votes = state.presenter().is_some_and(|show| show.votes().is_some());
     match action {
         TalkAction::Vote => is_uncovered(state) && is_at_question(state),
         TalkAction::Results => is_uncovered(state) && has_votes,
@@ -96,15 +96,15 @@ fn is_talk_key(state: &State, key: Key, action: TalkAction) -> bool {
 /// Returns whether the talk is showing a question whose answer is not yet revealed. Returns `false`
 /// while an overlay is open, except for the explanation panel and the share dialog.
 fn has_open_question(state: &State) -> bool {
-    let has_question = state.show.as_ref().is_some_and(|show| show.answer_count() > 0);
+    let has_question = state.presenter().is_some_and(|show| show.answer_count() > 0);
     let is_open =
         is_at_question(state) || has_question && is_on_script(state) && is_playing_to_stop(state);
-    is_open && matches!(state.over, None | Some(Overlay::Why | Overlay::Share(_)))
+    is_open && matches!(state.overlay(), None | Some(Overlay::Why | Overlay::Share(_)))
 }
 
 /// Returns whether `key` is the letter of an answer option in the talk's current question.
 fn is_answer_letter(state: &State, key: Key) -> bool {
-    let (Some(show), Code::Char(letter)) = (&state.show, key.code) else { return false };
+    let (Some(show), Code::Char(letter)) = (state.presenter(), key.code) else { return false };
     let mut labels = (0..show.answer_count()).map(answer_letter);
     key.held.without_shift() == Modifiers::NONE
         && labels.any(|own| own.eq_ignore_ascii_case(&letter))

@@ -23,7 +23,7 @@ pub(crate) fn open_menu(state: &mut State) {
     // A slide may have held single messages, which are no faults to its audience.
     let is_of_class =
         |id| lab.faults.iter().all(|(fault, _)| fault.id != id || fault.spec.sentence().is_none());
-    let is_removal = |row: &RunVariant| matches!(row, RunVariant::Without(id, _) if state.show.is_none() || is_of_class(*id));
+    let is_removal = |row: &RunVariant| matches!(row, RunVariant::Without(id, _) if !state.is_presenting() || is_of_class(*id));
     let selected = match items.iter().position(is_removal) {
         Some(without) if !lab.has_suggested_comparison() => without,
         _ => 0,
@@ -123,10 +123,10 @@ pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
     let Some(Ok(form)) = state.app_mut().settings.take_if(is_valid) else { return };
     state.app_mut().history.add(entry.all);
     state.close_overlay();
-    if matches!(state.over, Some(Overlay::Why)) {
+    if matches!(state.overlay(), Some(Overlay::Why)) {
         open_explanation::close(state);
     }
-    state.over = None;
+    state.clear_overlay();
     navigate_talk::take_over_run(state, Action::Compare.into());
     let Some(lab) = &mut state.lab else { return };
     if let Some(changed) = lab.changed_incident(&form.settings, entry.all) {
@@ -173,7 +173,7 @@ pub(crate) fn repair(state: &mut State) {
 fn replace_run(state: &mut State, changed: Lab) -> bool {
     let earlier = state.lab.take();
     state.open_run(changed);
-    let (Some(lab), Some(earlier), None) = (&mut state.lab, earlier, &state.show) else {
+    let (Some(lab), Some(earlier), None) = (&mut state.lab, earlier, state.show.as_deref()) else {
         return false;
     };
     lab.keep_earlier(earlier);

@@ -79,7 +79,7 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
         let text = "Fixes can be tested once the pending request has finished.";
         return vec![Paragraph::new(StyleRole::Muted, text)];
     }
-    let Some(search) = lab.helps.as_ref().filter(|search| search.finding.same(&chain.finding))
+    let Some(search) = lab.remedy_search().filter(|search| search.finding.same(&chain.finding))
     else {
         return Vec::new();
     };
@@ -92,7 +92,7 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
         lines.push(Paragraph::new(StyleRole::Muted, NO_FIX));
     }
     lines.extend(search.said.iter().map(|text| Paragraph::new(StyleRole::Leader, text)));
-    if let Some(best) = search.best.as_ref().filter(|_| lab.guide.is_none()) {
+    if let Some(best) = search.best.as_ref().filter(|_| !lab.is_in_exercise()) {
         let key = context.keymap.key(Action::Remedy);
         lines.push(Paragraph::new(StyleRole::Title, format!("Press {key} to rerun with {best}.")));
     }

@@ -31,7 +31,7 @@ const GUTTER: usize = 10;
 
 /// Says which reruns are in progress.
 fn progress(lab: &Lab) -> Option<String> {
-    let search = lab.helps.as_ref().filter(|search| !search.is_known());
+    let search = lab.remedy_search().filter(|search| !search.is_known());
     let (task, Progress { done, of }) = match lab.inquiry.as_ref().map(CauseAnalysis::progress) {
         Some(progress) => ("Confirming the cause", progress),
         None => ("Testing fixes", search?.progress()),
@@ -100,11 +100,11 @@ fn conclusion(context: &Context<'_>, lab: &Lab) -> Vec<(StyleRole, String)> {
     let Some(explained) = lab.explanation() else { return Vec::new() };
     let confirmed =
         lab.inquiry.is_none().then(|| (StyleRole::Text, explained.brief.confirmation.clone()));
-    let search = lab.helps.as_ref().filter(|it| it.finding.same(&explained.finding));
+    let search = lab.remedy_search().filter(|it| it.finding.same(&explained.finding));
     let is_partial = search.is_some_and(|search| search.is_partial);
     let fix = match (progress(lab), search.map(|it| &it.best)) {
         (Some(progress), _) => Some((StyleRole::Muted, progress)),
-        (_, Some(Some(best))) if lab.guide.is_some() => {
+        (_, Some(Some(best))) if lab.is_in_exercise() => {
             let kind = if is_partial { "partial fix" } else { "fix" };
             Some((StyleRole::Leader, format!("A {kind}: {best}.")))
         }
@@ -143,7 +143,7 @@ pub(crate) fn draw(
         (None, None) => "What has the fault done?",
     };
     let end = canvas.put(page.x, page.y, question, StyleRole::Title) + 2;
-    let compared = lab.guide.as_ref().and_then(|lesson| lesson.beside()).map(|(_, names)| names);
+    let compared = lab.exercise().and_then(|lesson| lesson.beside()).map(|(_, names)| names);
     let subject = match compared.as_deref() {
         Some([first, _, ..]) if usize::from(end) + first.len() + 18 < page.width.into() => {
             format!("In the first run, {first}")
