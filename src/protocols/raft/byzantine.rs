@@ -41,16 +41,16 @@ fn forge_inverted(msg: &Message) -> Option<Message> {
 
 /// Replaces the values in log entries with ones that the client did not write.
 fn forge_value(msg: &Message) -> Option<Message> {
-    let Message::AppendEntries { entries, .. } = msg else { return None };
-    let (mut forged, mut is_changed) = (msg.clone(), false);
-    let Message::AppendEntries { entries: place, .. } = &mut forged else { return None };
-    let change = |entry: &Entry| {
-        let command = entry.command.map(Command::with_false_value);
-        is_changed |= command != entry.command;
-        Entry { command, ..*entry }
-    };
-    *place = entries.with_entries(entries.as_slice().iter().map(change));
-    is_changed.then_some(forged)
+    let mut forged = msg.clone();
+    let Message::AppendEntries { entries, .. } = &mut forged else { return None };
+    let falsify =
+        |entry: &Entry| Entry { command: entry.command.map(Command::with_false_value), ..*entry };
+    let false_entries = entries.with_entries(entries.as_slice().iter().map(falsify));
+    if false_entries.as_slice() == entries.as_slice() {
+        return None;
+    }
+    *entries = false_entries;
+    Some(forged)
 }
 
 /// Forges a message that misreports this node's state. A refused vote becomes a granted one, a vote

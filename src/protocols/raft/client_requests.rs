@@ -31,18 +31,20 @@ impl Step<'_> {
 
     /// Appends a write to the log unless it has already been applied (Raft dissertation §6.3).
     fn on_write(&mut self, call: CallId, op: Op) {
-        let once = self.raft.spec.idempotency;
-        if once && let Some(before) = self.state.store.known(call) {
+        let deduplicates = self.raft.spec.idempotency;
+        if deduplicates && let Some(applied) = self.state.store.known(call) {
             self.out.ignore_duplicate(call);
-            if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = before {
+            if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied {
                 self.out.answer(call, outcome);
             }
             return;
         }
-        let (command, log) = (Command { call, op, once }, &self.state.log);
+
+        let command = Command { call, op, once: deduplicates };
+        let log = &self.state.log;
         self.out.react(ordering(command, log.last_index() + 1, |index| log.get(index)?.command));
-        let command = Some(command);
-        self.append_and_replicate(Entries::one(Entry { term: self.state.term, command }));
+        let entry = Entry { term: self.state.term, command: Some(command) };
+        self.append_and_replicate(Entries::one(entry));
     }
 
     /// Queues a linearizable read (Raft dissertation §6.4). Records the current commit index, then
@@ -60,10 +62,10 @@ impl Step<'_> {
         // waiting, start that round now. Otherwise `serve_reads` or the heartbeat timer starts it
         // later.
         self.out.react(Reaction::ConfirmsLeadership);
-        let alone = self.state.reads.is_empty();
+        let is_only_read = self.state.reads.is_empty();
         let round = self.state.round + 1;
         self.state.reads.push_back(WaitingRead { call, key, index, round });
-        if alone {
+        if is_only_read {
             self.begin_round();
             self.serve_reads();
         }
@@ -77,13 +79,13 @@ impl Step<'_> {
             // Test whether a majority has acked the heartbeat round that the oldest read waits for.
             // The answer is usually no, which avoids the more expensive `majority_value` call
             // below.
-            let confirmed =
+            let is_confirmed =
                 self.has_majority(self.state.round >= round, |peer| peer.round >= round);
-            if index <= commit && confirmed {
-                let confirmed = self.majority_value(self.state.round, |peer| peer.round);
-                let ready =
-                    |read: &mut WaitingRead| read.index <= commit && read.round <= confirmed;
-                while let Some(read) = self.state.reads.pop_front_if(ready) {
+            if index <= commit && is_confirmed {
+                let confirmed_round = self.majority_value(self.state.round, |peer| peer.round);
+                let is_ready =
+                    |read: &mut WaitingRead| read.index <= commit && read.round <= confirmed_round;
+                while let Some(read) = self.state.reads.pop_front_if(is_ready) {
                     self.out.answer(read.call, Outcome::Read(self.state.store.read(read.key)));
                 }
             }

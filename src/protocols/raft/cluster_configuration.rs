@@ -182,9 +182,9 @@ impl MembershipSchedule {
     /// otherwise. Returns `false`, and changes nothing, if there is no such configuration.
     pub fn ask(&mut self, on: bool) -> bool {
         let index = if on { self.requested.checked_add(1) } else { self.requested.checked_sub(1) };
-        let index = index.filter(|index| *index < self.lists.len());
-        self.requested = index.unwrap_or(self.requested);
-        index.is_some()
+        let Some(index) = index.filter(|index| *index < self.lists.len()) else { return false };
+        self.requested = index;
+        true
     }
 
     /// Iterates over the times of the scheduled changes.
@@ -203,25 +203,30 @@ impl MembershipSchedule {
     /// Fails if the times do not start at 0 and increase, or if a configuration is empty or has a
     /// duplicate or unknown node.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
-        let wrong = |message: String, expected: String| {
+        let invalid = |message: String, expected: String| {
             Err(InvalidSetting { field: "members", message, expected })
         };
-        let mut before = None;
+        let highest = nodes.min(MEMBERS_MAX);
+        let mut previous_start = None;
         for (at, list) in &self.lists {
-            if before.map_or(at.0 != 0, |before| *at <= before) {
+            let is_in_order = match previous_start {
+                None => *at == Span::ZERO,
+                Some(previous) => *at > previous,
+            };
+            if !is_in_order {
                 let expected = "the first configuration at \"0s\", and the others in order of time";
-                return wrong(format!("a configuration starts at `{at}`"), expected.to_owned());
+                return invalid(format!("a configuration starts at `{at}`"), expected.to_owned());
             }
-            before = Some(*at);
-            let most = nodes.min(MEMBERS_MAX);
-            let is_known = |who: &Address| who.node().is_some_and(|node| node <= most);
+            previous_start = Some(*at);
+
+            let is_known = |who: &Address| who.node().is_some_and(|node| node <= highest);
             if let Some(who) = list.iter().find(|who| !is_known(who)) {
-                return wrong(format!("`{who}` can't be a member"), format!("n1 to n{most}"));
+                return invalid(format!("`{who}` can't be a member"), format!("n1 to n{highest}"));
             }
             let group: Group = list.iter().filter_map(|who| who.node()).collect();
             if group.is_empty() || usize::from(group.len()) != list.len() {
                 let message = format!("the configuration at `{at}` isn't a valid list of nodes");
-                return wrong(message, "at least one node, and no duplicates".to_owned());
+                return invalid(message, "at least one node, and no duplicates".to_owned());
             }
         }
         Ok(())

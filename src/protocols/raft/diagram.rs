@@ -1,6 +1,9 @@
 //! Each node's own term, vote and log, and the votes that a candidate has counted.
 
+use std::ops::RangeInclusive;
+
 use super::Raft;
+use super::State;
 use super::log::Entry;
 use crate::protocols::common::diagram::{CARD_KEY, Cell, Column, Diagram, Moment, Tone, names};
 use crate::protocols::common::vote_set::majority;
@@ -11,78 +14,116 @@ const ENTRIES: u64 = 12;
 /// Of a log that has writes, fewer fit, because each has its value too.
 const ENTRIES_WITH_VALUES: u64 = 6;
 
-fn leaders(moment: &Moment<'_>) -> Option<String> {
+/// Says which nodes are leaders, if there are several.
+fn rival_leaders(moment: &Moment<'_>) -> Option<String> {
     let states = moment.states::<Raft>()?;
     let leads = |node: &u16| {
         states.state(*node).role == Role::Leader && moment.life(*node) != ProcessState::Down
     };
-    let all: Vec<u16> = moment.all().filter(leads).collect();
-    (all.len() > 1).then(|| format!("{} each take themselves for the leader. ", names(&all)))
+    let leaders: Vec<u16> = moment.all().filter(leads).collect();
+    (leaders.len() > 1)
+        .then(|| format!("{} each take themselves for the leader. ", names(&leaders)))
 }
 
 pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Raft>()?;
     let last = moment.all().map(|node| states.state(node).log.last_index()).max()?;
-    let value = |entry: &Entry| match entry.command?.op {
-        Op::Write { value, .. } => Some(moment.names.value(value)),
-        Op::Read { .. } => None,
-    };
     let tail = |count: u64| last.saturating_sub(count) + 1..=last;
-    let has_values = moment.all().any(|node| {
-        tail(ENTRIES)
-            .any(|index| states.state(node).log.get(index).as_ref().and_then(value).is_some())
-    });
+    let has_values = moment.all().any(|node| has_write(states.state(node), tail(ENTRIES)));
     let shown = tail(if has_values { ENTRIES_WITH_VALUES } else { ENTRIES });
-    let log = |node: u16| {
-        let state = states.state(node);
-        let entry = |index: u64| {
-            let entry = state.log.get(index)?;
-            let value = value(&entry).map(|it| format!(":{it}")).unwrap_or_default();
-            Some((format!("{}{value}", entry.term), index <= state.commit))
-        };
-        shown.clone().map(entry).collect()
-    };
-    let logs = Cell::logs(&moment.all().map(log).collect::<Vec<_>>());
+
+    let logs: Vec<_> =
+        moment.all().map(|node| log_labels(moment, states.state(node), shown.clone())).collect();
+    let logs = Cell::logs(&logs);
     // A change of members has two majorities, which one count would not show.
-    let needed =
-        states.protocol().spec.members.is_empty().then(|| majority(moment.nodes.len() as u16));
-    let cells = |node: u16| {
+    let has_fixed_members = states.protocol().spec.members.is_empty();
+    let quorum = has_fixed_members.then(|| majority(moment.nodes.len() as u16));
+    let row = |node: u16| {
         let state = states.state(node);
-        let counts = state.role != Role::Follower && moment.life(node) != ProcessState::Down;
-        let votes =
-            needed.filter(|_| counts).map(|needed| Cell::votes(state.voters.count(), needed));
-        let applied =
-            state.store.read(CARD_KEY).map(|it| Cell::of(Tone::Good, moment.names.value(it)));
         let mut cells = vec![
             Cell::plain(state.term),
-            state.vote.map_or_else(Cell::none, |it| Cell::plain(Address::Node(it))),
-            votes.unwrap_or(Cell::BLANK),
+            state.vote.map_or_else(Cell::none, |vote| Cell::plain(Address::Node(vote))),
+            votes_cell(state, moment.life(node), quorum),
             logs[usize::from(node - 1)].clone(),
         ];
-        cells.extend(has_values.then(|| applied.unwrap_or_else(Cell::none)));
+        if has_values {
+            cells.push(applied_cell(moment, state));
+        }
         cells
     };
-    let heading =
-        if *shown.start() > 1 { format!("log from {}", shown.start()) } else { "log".to_owned() };
-    let mut columns = vec![
-        Column::new("term", 2),
-        Column::new("voted", 3),
-        Column::new("votes", 3),
-        Column::new(heading, 9),
-    ];
-    columns.extend(has_values.then(|| Column::new(format!("k{CARD_KEY}"), 2)));
-    let legend = match (last, has_values) {
-        (0, _) => needed.map(|it| format!("A candidate needs {it} votes.")).unwrap_or_default(),
-        (_, true) => "An entry shows its term and value. ■ is known to be committed.".to_owned(),
-        (_, false) => "An entry shows its term. ■ is known to be committed.".to_owned(),
-    };
+
+    let legend = legend(last, has_values, quorum);
     Some(Diagram {
         frontier: None,
         topic: None,
         title: "Terms, votes and logs".to_owned(),
-        body: moment.table(columns, cells),
-        caption: format!("{}{legend}", leaders(moment).unwrap_or_default()),
+        body: moment.table(columns(*shown.start(), has_values), row),
+        caption: format!("{}{legend}", rival_leaders(moment).unwrap_or_default()),
         rule: String::new(),
         cards: Vec::new(),
     })
+}
+
+fn written_value(entry: Entry) -> Option<u64> {
+    match entry.command?.op {
+        Op::Write { value, .. } => Some(value),
+        Op::Read { .. } => None,
+    }
+}
+
+fn has_write(state: &State, mut indexes: RangeInclusive<u64>) -> bool {
+    indexes.any(|index| state.log.get(index).and_then(written_value).is_some())
+}
+
+/// Returns each entry's label and whether it is committed, or `None` if the log lacks it.
+fn log_labels(
+    moment: &Moment<'_>,
+    state: &State,
+    indexes: RangeInclusive<u64>,
+) -> Vec<Option<(String, bool)>> {
+    let label = |entry: Entry| match written_value(entry) {
+        Some(value) => format!("{}:{}", entry.term, moment.names.value(value)),
+        None => entry.term.to_string(),
+    };
+    indexes.map(|index| Some((label(state.log.get(index)?), index <= state.commit))).collect()
+}
+
+fn votes_cell(state: &State, process: ProcessState, quorum: Option<u16>) -> Cell {
+    let counts_votes = state.role != Role::Follower && process != ProcessState::Down;
+    match quorum {
+        Some(quorum) if counts_votes => Cell::votes(state.voters.count(), quorum),
+        _ => Cell::BLANK,
+    }
+}
+
+fn applied_cell(moment: &Moment<'_>, state: &State) -> Cell {
+    match state.store.read(CARD_KEY) {
+        Some(value) => Cell::of(Tone::Good, moment.names.value(value)),
+        None => Cell::none(),
+    }
+}
+
+fn columns(first_shown: u64, has_values: bool) -> Vec<Column> {
+    let log_heading =
+        if first_shown > 1 { format!("log from {first_shown}") } else { "log".to_owned() };
+    let mut columns = vec![
+        Column::new("term", 2),
+        Column::new("voted", 3),
+        Column::new("votes", 3),
+        Column::new(log_heading, 9),
+    ];
+    if has_values {
+        columns.push(Column::new(format!("k{CARD_KEY}"), 2));
+    }
+    columns
+}
+
+fn legend(last_index: u64, has_values: bool, quorum: Option<u16>) -> String {
+    if last_index == 0 {
+        quorum.map(|quorum| format!("A candidate needs {quorum} votes.")).unwrap_or_default()
+    } else if has_values {
+        "An entry shows its term and value. ■ is known to be committed.".to_owned()
+    } else {
+        "An entry shows its term. ■ is known to be committed.".to_owned()
+    }
 }

@@ -27,19 +27,12 @@ impl Step<'_> {
             return;
         }
         if self.state.role != Role::Follower {
-            let is_silent =
-                |node: &u16| self.should_request_vote(*node) && !self.state.voters.contains(*node);
-            let silent = Peers::of((1..=self.raft.nodes).filter(is_silent));
-            let awaited = if self.raft.spec.pre_vote { Awaited::PreVotes } else { Awaited::Votes };
-            self.out.decide(DecisionKind::TimesOut(awaited, silent));
+            self.report_missing_votes();
         }
         if let Some(leader) = self.state.leader.take() {
-            let leader = Address::Node(leader);
-            self.out.decide(DecisionKind::timeout(Awaited::Leader, leader));
-            if self.state.suspected.insert(leader) {
-                self.out.note(ProtocolEvent::Suspects(leader));
-            }
+            self.suspect_leader(Address::Node(leader));
         }
+
         self.arm_election();
         if !self.raft.spec.pre_vote {
             return self.campaign();
@@ -47,10 +40,26 @@ impl Step<'_> {
         // A node that is still a pre-candidate failed its last pre-vote. Record in the trace that
         // the pre-vote kept it from raising its term. A split vote cannot explain the failure,
         // because a node may grant its pre-vote to several candidates.
-        let is_held_back = self.state.role == Role::PreCandidate;
+        let has_failed_pre_vote = self.state.role == Role::PreCandidate;
         self.start_pre_vote();
-        if is_held_back {
+        if has_failed_pre_vote {
             self.report_containment("pre-vote", Address::Node(self.state.me));
+        }
+    }
+
+    fn report_missing_votes(&mut self) {
+        let is_missing =
+            |node: &u16| self.should_request_vote(*node) && !self.state.voters.contains(*node);
+        let missing = Peers::of((1..=self.raft.nodes).filter(is_missing));
+        let awaited = if self.raft.spec.pre_vote { Awaited::PreVotes } else { Awaited::Votes };
+        self.out.decide(DecisionKind::TimesOut(awaited, missing));
+    }
+
+    fn suspect_leader(&mut self, leader: Address) {
+        self.out.decide(DecisionKind::timeout(Awaited::Leader, leader));
+        let is_new_suspicion = self.state.suspected.insert(leader);
+        if is_new_suspicion {
+            self.out.note(ProtocolEvent::Suspects(leader));
         }
     }
 
@@ -64,10 +73,10 @@ impl Step<'_> {
     fn start_pre_vote(&mut self) {
         self.state.voters.clear();
         self.set_role(Role::PreCandidate);
-        let (term, log) = (self.state.term + 1, self.state.log_end());
-        self.send_to_voters(&Message::PreVote { term, log });
-        let me = self.state.me;
-        self.on_pre_vote_reply(me, term, true);
+        let term = self.state.term + 1;
+        self.send_to_voters(&Message::PreVote { term, log: self.state.log_end() });
+        // The node grants its own pre-vote.
+        self.on_pre_vote_reply(self.state.me, term, true);
     }
 
     /// Starts an election: increments the term, votes for itself and requests votes (§5.2).
@@ -101,31 +110,32 @@ impl Step<'_> {
             return self.out.note(note);
         }
         let write_id = self.save().expect("the ballot has just changed");
-        self.state.unsaid.once(write_id, note);
+        self.state.deferred_votes().once(write_id, note);
         if candidate == self.state.me {
             self.state.own_vote = write_id;
         }
     }
 
     /// Handles a `PreVote` request (Raft dissertation §9.6).
-    pub(super) fn on_pre_vote(&mut self, from: u16, asked: u64, log: LogEnd) {
-        let granted =
-            asked >= self.state.term && log >= self.state.log_end() && !self.has_recent_leader();
-        if asked < self.state.term {
+    pub(super) fn on_pre_vote(&mut self, from: u16, proposed_term: u64, log: LogEnd) {
+        let mut granted = false;
+        if proposed_term < self.state.term {
             self.refuse_vote(from, "term check", Refusal::OldEpoch);
         } else if log < self.state.log_end() {
             self.refuse_vote(from, "pre-vote", Refusal::LogBehind);
-        } else if !granted {
+        } else if self.has_recent_leader() {
             self.refuse_vote(from, "pre-vote", Refusal::LeaderAlive);
         } else {
             self.out.react(Reaction::GrantsPreVote);
+            granted = true;
         }
-        self.reply(from, Message::PreVoteReply { term: self.state.term, asked, granted });
+        let term = self.state.term;
+        self.reply(from, Message::PreVoteReply { term, asked: proposed_term, granted });
     }
 
     /// Handles a `PreVoteReply` (Raft dissertation §9.6).
-    pub(super) fn on_pre_vote_reply(&mut self, from: u16, asked: u64, granted: bool) {
-        if self.state.role != Role::PreCandidate || asked != self.state.term + 1 {
+    pub(super) fn on_pre_vote_reply(&mut self, from: u16, proposed_term: u64, granted: bool) {
+        if self.state.role != Role::PreCandidate || proposed_term != self.state.term + 1 {
             return self.out.ignore(Reason::NotWaiting);
         }
         if !granted {
@@ -170,7 +180,7 @@ impl Step<'_> {
         self.out.react(match self.members() {
             Some(members) if members.is_joint() => Reaction::NotesVote,
             members => {
-                let needed = members.map_or(self.quorum(), |it| it.all().majority());
+                let needed = members.map_or(self.quorum(), |members| members.all().majority());
                 Reaction::counts(Counted::Votes, self.state.voters.count(), needed)
             }
         });
@@ -231,15 +241,15 @@ impl Step<'_> {
 
     /// Becomes or remains a follower, in the current term or a newer one (§5.1).
     pub(super) fn become_follower(&mut self, term: u64, leader: Option<u16>) {
-        let was = self.state.role;
+        let former_role = self.state.role;
         self.state.leader = leader;
-        if term == self.state.term && was == Role::Follower {
+        if term == self.state.term && former_role == Role::Follower {
             return;
         }
         if term > self.state.term {
             self.set_term_and_vote(term, None);
         }
-        if was == Role::Leader {
+        if former_role == Role::Leader {
             self.out.disarm(Timer::Heartbeat);
             self.out.disarm(Timer::CheckQuorum);
             self.state.checking = false;
@@ -264,7 +274,9 @@ impl Step<'_> {
             self.become_follower(self.state.term, None);
             return;
         }
-        self.state.peers.iter_mut().for_each(|peer| peer.heard = false);
+        for peer in &mut self.state.peers {
+            peer.heard = false;
+        }
         self.arm_check_quorum();
     }
 

@@ -47,7 +47,7 @@ impl<'a> Step<'a> {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Election) => self.on_election_timeout(),
-            Event::Timeout(Timer::Heartbeat) => self.heartbeat_due(),
+            Event::Timeout(Timer::Heartbeat) => self.on_heartbeat_timeout(),
             Event::Timeout(Timer::CheckQuorum) => self.check_quorum(),
             Event::Request { call, op } => self.on_client_request(call, op),
             Event::Saved(write_id) => self.on_saved(write_id),
@@ -58,13 +58,14 @@ impl<'a> Step<'a> {
 
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.raft.nodes) else { return };
-        if !self.state.suspected.is_empty() && self.state.suspected.remove(&from) {
+        if self.state.suspected.contains(&from) {
+            self.state.suspected.remove(&from);
             self.out.note(ProtocolEvent::Trusts(from));
         }
         // Decide whether this message raises the node's term. A `PreVote` never does (Raft
         // dissertation §9.6). Nor does a `RequestVote` that arrives while `ignores_candidates`
         // holds, meaning that the leader seems alive; it is dropped (Raft dissertation §4.2.3).
-        let raises = match msg {
+        let raises_term = match msg {
             Message::PreVote { .. } => false,
             Message::RequestVote { term, .. }
                 if term > self.state.term && self.ignores_candidates() =>
@@ -75,7 +76,7 @@ impl<'a> Step<'a> {
             }
             _ => msg.term() > self.state.term,
         };
-        if raises {
+        if raises_term {
             // The message has a newer term, so adopt that term and become a follower (§5.1). If the
             // message is an `AppendEntries`, its sender is the new leader.
             let leader = matches!(msg, Message::AppendEntries { .. }).then_some(node);
@@ -111,9 +112,10 @@ impl<'a> Step<'a> {
 
     /// Handles the completion of a disk write.
     fn on_saved(&mut self, write_id: WriteId) {
-        self.state.unsaid.say(write_id, self.out);
-        let before = self.state.synced;
-        while let Some((_, index)) = self.state.saves.pop_front_if(|(of, _)| *of <= write_id) {
+        self.state.deferred_votes().say(write_id, self.out);
+        let synced_before = self.state.synced;
+        while let Some((_, index)) = self.state.saves.pop_front_if(|(write, _)| *write <= write_id)
+        {
             self.state.synced = self.state.synced.max(index);
         }
         match self.state.role {
@@ -121,7 +123,7 @@ impl<'a> Step<'a> {
                 let me = self.state.me;
                 self.on_vote_reply(me, self.state.term, true);
             }
-            Role::Leader if self.state.synced > before => self.advance_commit(),
+            Role::Leader if self.state.synced > synced_before => self.advance_commit(),
             _ => {}
         }
     }
@@ -132,29 +134,33 @@ impl<'a> Step<'a> {
     }
 
     /// Returns whether the followers that satisfy `predicate` form a majority. The leader counts
-    /// too if `own` is true.
-    pub fn has_majority(&self, own: bool, predicate: impl Fn(&Peer) -> bool) -> bool {
-        let me = usize::from(self.state.me) - 1;
+    /// too if `counts_leader` is true.
+    pub fn has_majority(&self, counts_leader: bool, predicate: impl Fn(&Peer) -> bool) -> bool {
+        let me = self.state.me;
         if let Some(members) = self.members() {
-            let at = |node: u16| usize::from(node) - 1;
-            return members
-                .agree(|n| if at(n) == me { own } else { predicate(&self.state.peers[at(n)]) });
+            return members.agree(|node| {
+                if node == me { counts_leader } else { predicate(self.state.peer(node)) }
+            });
         }
         let count = |peers: &[Peer]| peers.iter().filter(|peer| predicate(peer)).count();
-        let others = count(&self.state.peers[..me]) + count(&self.state.peers[me + 1..]);
-        others + usize::from(own) >= usize::from(self.quorum())
+        let own_index = usize::from(me) - 1;
+        let followers =
+            count(&self.state.peers[..own_index]) + count(&self.state.peers[own_index + 1..]);
+        followers + usize::from(counts_leader) >= usize::from(self.quorum())
     }
 
     /// Returns the highest value, such as a log index or heartbeat round, that a majority has
-    /// reached. `own` is the leader's value, and the function `number` returns a follower's.
-    pub fn majority_value(&self, own: u64, number: impl Fn(&Peer) -> u64) -> u64 {
-        let mut numbers: SmallVec<[u64; 16]> = self.state.peers.iter().map(number).collect();
-        numbers[usize::from(self.state.me) - 1] = own;
+    /// reached. `own` is the leader's value, and `value_of` returns a follower's.
+    pub fn majority_value(&self, own: u64, value_of: impl Fn(&Peer) -> u64) -> u64 {
+        let mut values: SmallVec<[u64; 16]> = self.state.peers.iter().map(value_of).collect();
+        values[usize::from(self.state.me) - 1] = own;
         if let Some(members) = self.members() {
-            return members.reached(&numbers);
+            return members.reached(&values);
         }
-        let place = usize::from(self.quorum()) - 1;
-        *numbers.select_nth_unstable_by(place, |a, b| b.cmp(a)).1
+        // In descending order, a majority has reached the value at this rank.
+        let rank = usize::from(self.quorum()) - 1;
+        let (_, value, _) = values.select_nth_unstable_by(rank, |a, b| b.cmp(a));
+        *value
     }
 
     /// Returns the minimum election timeout.
@@ -180,12 +186,15 @@ impl<'a> Step<'a> {
     #[inline]
     pub fn save(&mut self) -> Option<WriteId> {
         let log_changed = self.truncated_after.is_some() || !self.unsaved_entries.is_empty();
-        (self.term_or_vote_changed || log_changed).then(|| self.write_to_disk(log_changed))
+        if !self.term_or_vote_changed && !log_changed {
+            return None;
+        }
+        Some(self.write_to_disk(log_changed))
     }
 
     fn write_to_disk(&mut self, log_changed: bool) -> WriteId {
-        let (keep, entries) =
-            (self.truncated_after.take(), std::mem::take(&mut self.unsaved_entries));
+        let keep = self.truncated_after.take();
+        let entries = std::mem::take(&mut self.unsaved_entries);
         let vote = self.state.vote.map(Address::Node);
         self.term_or_vote_changed = false;
         let write_id = self.out.save(Delta { term: self.state.term, vote, keep, entries });
@@ -197,15 +206,17 @@ impl<'a> Step<'a> {
 
     /// Sets the term and vote in memory, and flags them for the next disk write.
     pub fn set_term_and_vote(&mut self, term: u64, vote: Option<u16>) {
-        (self.state.term, self.state.vote) = (term, vote);
+        self.state.term = term;
+        self.state.vote = vote;
         self.term_or_vote_changed = true;
     }
 
     /// Sets the role and emits it to the trace.
     pub fn set_role(&mut self, role: Role) {
         self.state.role = role;
-        self.state.said = self.raft.role(self.state);
-        self.out.note(ProtocolEvent::Role { role: self.state.said, epoch: self.state.term });
+        let reported_role = self.raft.role(self.state);
+        self.state.said = reported_role;
+        self.out.note(ProtocolEvent::Role { role: reported_role, epoch: self.state.term });
     }
 
     /// Records in the trace that the safeguard named `by`, such as "term check", rejected or
@@ -218,7 +229,9 @@ impl<'a> Step<'a> {
     pub fn truncate(&mut self, last: u64) {
         self.state.log.truncate(last);
         self.state.synced = self.state.synced.min(last);
-        self.state.saves.iter_mut().for_each(|(_, index)| *index = (*index).min(last));
+        for (_, index) in &mut self.state.saves {
+            *index = (*index).min(last);
+        }
         self.truncated_after = Some(last);
         self.out.note(ProtocolEvent::Truncated { from: last + 1 });
         if last < self.state.commit {

@@ -53,23 +53,31 @@ pub(crate) fn quorum_of(voters: Vec<Address>) -> Quorum {
 }
 
 fn storage(moment: &Moment<'_>, node: u16) -> Option<Storage> {
-    let write = |entry: &Entry| match entry.command?.op {
+    let states = moment.states::<Raft>()?;
+    let state = states.state(node);
+    let disk = states.stable(node);
+
+    let mut log = Vec::new();
+    for (entry, index) in state.log.iter().zip(1..) {
+        if let Some((_, value)) = written_key_and_value(entry) {
+            let is_committed = index <= state.commit;
+            log.push((value, is_committed));
+        }
+    }
+    let disk_entries = disk.iter().flat_map(|disk| disk.log.iter());
+    Some(Storage {
+        log: Some(log),
+        has_commit: None,
+        on_disk: Some(disk_entries.filter_map(written_key_and_value).collect()),
+        vote: disk.and_then(|disk| Some((disk.vote?, disk.term))),
+    })
+}
+
+fn written_key_and_value(entry: &Entry) -> Option<(u64, u64)> {
+    match entry.command?.op {
         Op::Write { key, value } => Some((key, value)),
         Op::Read { .. } => None,
-    };
-    let states = moment.states::<Raft>()?;
-    let (state, disk) = (states.state(node), states.stable(node));
-    let log = state
-        .log
-        .iter()
-        .zip(1..)
-        .filter_map(|(it, index)| Some((write(it)?.1, index <= state.commit)));
-    Some(Storage {
-        log: Some(log.collect()),
-        has_commit: None,
-        on_disk: Some(disk.iter().flat_map(|it| it.log.iter()).filter_map(write).collect()),
-        vote: disk.and_then(|it| Some((it.vote?, it.term))),
-    })
+    }
 }
 
 fn is_granted_vote(message: &MessageSummary) -> bool {
@@ -80,26 +88,25 @@ fn is_granted_vote(message: &MessageSummary) -> bool {
 }
 
 fn notices(record: &Record) -> Option<Notice> {
-    let (of, sign) = match record.what {
-        EventKind::Noted(ProtocolEvent::Contained { by: "check quorum", .. }) => {
-            (None, Sign::LostQuorum)
-        }
-        EventKind::Noted(ProtocolEvent::Other("another leader", _)) => (None, Sign::SeesConflict),
+    let sign = match record.what {
+        EventKind::Noted(ProtocolEvent::Contained { by: "check quorum", .. }) => Sign::LostQuorum,
+        EventKind::Noted(ProtocolEvent::Other("another leader", _)) => Sign::SeesConflict,
         _ => return Notice::common(record),
     };
-    Notice::at(record, of, sign)
+    Notice::at(record, None, sign)
 }
 
 fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageFacts {
     let responds_to = |kind| cause.is_some_and(|cause| is(cause, kind));
+    let term = |summary: &MessageSummary| summary.values[0];
     let mut facts = MessageFacts::default();
-    let commit = message.kind.fields.iter().position(|it| *it == "commit");
+    let commit = message.kind.fields.iter().position(|field| *field == "commit");
     facts.commit_index = commit.map(|place| message.values[place]);
     match message.kind.name {
         "PreVote" => facts.tally = Some(Tally::Request(Phase::Query)),
         "RequestVote" => {
             facts.tally = Some(Tally::Request(Phase::Query));
-            facts.candidacy = Some(message.values[0]);
+            facts.candidacy = Some(term(message));
         }
         "Vote" | "PreVoteReply" => {
             let caption = if is(message, &VOTE) { "quorum: elected" } else { "quorum reached" };
@@ -117,7 +124,7 @@ fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageF
             facts.purpose = Purpose::Acknowledgement;
             facts.tally = Some(Tally::Reply { caption: "quorum: committed" });
         }
-        "AppendRefusal" if cause.is_some_and(|it| it.values[0] < message.values[0]) => {
+        "AppendRefusal" if cause.is_some_and(|request| term(request) < term(message)) => {
             facts.purpose = Purpose::Recovery;
             facts.remark = Some("stale term");
         }
@@ -136,6 +143,6 @@ fn contents(message: &dyn Any) -> Option<Contents<'_>> {
     let Message::AppendEntries { entries, .. } = message.downcast_ref()? else { return None };
     let commands = || entries.as_slice().iter().filter_map(|entry| entry.command);
     let writes_first =
-        commands().filter(Command::writes).chain(commands().filter(|it| !it.writes()));
-    Some(Contents::about(writes_first.map(|it| Item::of_op(it.op))))
+        commands().filter(Command::writes).chain(commands().filter(|command| !command.writes()));
+    Some(Contents::about(writes_first.map(|command| Item::of_op(command.op))))
 }

@@ -130,9 +130,12 @@ impl Log {
     /// Appends entries, and records any membership configurations that they carry.
     pub fn extend(&mut self, entries: &Entries) {
         let last = self.last_index();
-        entries.as_slice().iter().for_each(|entry| self.push(*entry));
-        let lists = entries.configurations.iter().flat_map(|lists| lists.iter());
-        self.configurations.extend(lists.filter(|(index, _)| *index > last));
+        for entry in entries.as_slice() {
+            self.push(*entry);
+        }
+        if let Some(configurations) = &entries.configurations {
+            self.configurations.extend(configurations.iter().filter(|(index, _)| *index > last));
+        }
     }
 
     /// Returns the latest membership configuration in the log, and its log index.
@@ -195,7 +198,8 @@ impl Log {
     /// Returns the index of the first entry with a term of at least `term`, or one past the end.
     /// Uses binary search, since terms never decrease.
     pub fn first_since(&self, term: u64) -> u64 {
-        let (mut low, mut high) = (1, self.last_index() + 1);
+        let mut low = 1;
+        let mut high = self.last_index() + 1;
         while low < high {
             let middle = low + (high - low) / 2;
             if self.term_at(middle).is_some_and(|found| found < term) {

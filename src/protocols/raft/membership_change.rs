@@ -12,33 +12,37 @@ impl Raft {
     /// Returns the latest configuration in the node's log, committed or not (Raft dissertation
     /// §4.1), or the initial one if the log has none. `None` means that all nodes are permanent
     /// members.
-    pub(super) fn members(&self, s: &State) -> Option<Members> {
+    pub(super) fn members(&self, state: &State) -> Option<Members> {
         if self.spec.members.is_empty() {
             return None;
         }
-        Some(
-            s.log
-                .newest_list()
-                .map_or_else(|| self.initial_configuration(s.me), |(_, members)| members),
-        )
+        match state.log.newest_list() {
+            Some((_, members)) => Some(members),
+            None => Some(self.initial_configuration(state.me)),
+        }
     }
 
     /// Returns the configuration that node `me` starts with. A node that is not an initial member
     /// gets an empty one, and waits to be added. With `waits_to_join` off, it instead forms a
     /// single-node cluster of its own.
     fn initial_configuration(&self, me: u16) -> Members {
-        let first = self.spec.members.first();
-        let alone =
-            || if self.spec.waits_to_join { Group::default() } else { Group::from_iter([me]) };
-        Members::only(if first.contains(me) { first } else { alone() })
+        let initial = self.spec.members.first();
+        let voters = if initial.contains(me) {
+            initial
+        } else if self.spec.waits_to_join {
+            Group::default()
+        } else {
+            Group::from_iter([me])
+        };
+        Members::only(voters)
     }
 
     /// Returns the role to show in the trace and the UI. A follower that is not a voting member is
     /// shown as a `Listener`.
-    pub(super) fn role(&self, s: &State) -> Role {
-        let is_out = s.role == Role::Follower
-            && self.members(s).is_some_and(|members| !members.all().contains(s.me));
-        if is_out { Role::Listener } else { s.role }
+    pub(super) fn role(&self, state: &State) -> Role {
+        let is_non_voter = state.role == Role::Follower
+            && self.members(state).is_some_and(|members| !members.all().contains(state.me));
+        if is_non_voter { Role::Listener } else { state.role }
     }
 }
 
@@ -92,10 +96,14 @@ impl Step<'_> {
     /// are catching up (Raft dissertation §4.2.1), and to removed nodes until their removal is
     /// committed.
     pub(super) fn replicates_to(&self, node: u16) -> bool {
-        let Some(members) = self.members() else { return node != self.state.me };
+        if node == self.state.me {
+            return false;
+        }
+        let Some(members) = self.members() else { return true };
+        let is_voter = members.all().contains(node);
+        let is_wanted = || self.raft.spec.members.wanted().contains(node);
         let is_leaving = || !self.state.settled && self.previous_voters().contains(node);
-        let counts = members.all().contains(node) || self.raft.spec.members.wanted().contains(node);
-        node != self.state.me && (counts || is_leaving())
+        is_voter || is_wanted() || is_leaving()
     }
 
     /// Returns the voters of the previous configuration.
@@ -115,9 +123,9 @@ impl Step<'_> {
         // majorities (Raft dissertation §4.1). An earlier leader may have begun a change that this
         // leader never saw. To rule that out, also wait until an entry of the current term is
         // committed (Ongaro, "Bug in single-server membership changes", raft-dev, 2015).
-        let is_known =
+        let knows_all_changes =
             !self.raft.spec.commit_before_change || self.state.commit >= self.state.term_start;
-        if !is_committed || !is_known {
+        if !is_committed || !knows_all_changes {
             return;
         }
         if let Some(next) = self.next_members(members) {
@@ -134,8 +142,11 @@ impl Step<'_> {
         if members.is_joint() {
             return Some(Members::only(members.next));
         }
-        let (now, wanted) = (members.now, self.raft.spec.members.wanted());
-        let (joining, leaving) = (wanted.but(now), now.but(wanted));
+        let now = members.now;
+        let wanted = self.raft.spec.members.wanted();
+        let joining = wanted.but(now);
+        let leaving = now.but(wanted);
+
         if self.raft.spec.joint_consensus {
             let are_ready = joining.iter().all(|node| self.has_caught_up(node));
             return (wanted != now && are_ready).then_some(Members { now, next: wanted });
@@ -146,8 +157,8 @@ impl Step<'_> {
         }
         // Choose the next node to remove. If this leader is itself leaving, remove the others
         // first.
-        let goes = leaving.iter().max_by_key(|node| *node != self.state.me)?;
-        Some(Members::only(now.but(Group::from_iter([goes]))))
+        let removed = leaving.iter().max_by_key(|node| *node != self.state.me)?;
+        Some(Members::only(now.but(Group::from_iter([removed]))))
     }
 
     /// Returns whether `node` is within one `AppendEntries` batch of the commit index, so that
@@ -167,7 +178,8 @@ impl Step<'_> {
 
     /// Emits a trace event for each added or removed node.
     fn trace_change(&mut self, from: Members, to: Members) {
-        let (before, after) = (from.all(), to.all());
+        let before = from.all();
+        let after = to.all();
         for node in after.but(before).iter() {
             self.out.note(ProtocolEvent::Other("makes n# a member", [u64::from(node), 0]));
         }
@@ -187,21 +199,21 @@ impl Step<'_> {
         if self.state.role == Role::Leader && !self.may_campaign() {
             self.become_follower(self.state.term, None);
         }
-        if self.raft.role(self.state) != self.state.said {
+        if self.raft.role(self.state) != self.state.reported_role() {
             self.set_role(self.state.role);
         }
     }
 }
 
 /// Describes, for display, why a node is not a voting member. Returns `None` for a member.
-pub(super) fn non_member_status(raft: &Raft, s: &State) -> Option<&'static str> {
-    if raft.role(s) != Role::Listener {
+pub(super) fn non_member_status(raft: &Raft, state: &State) -> Option<&'static str> {
+    if raft.role(state) != Role::Listener {
         return None;
     }
-    let is_wanted = raft.spec.members.wanted().contains(s.me);
-    let had_vote = |members: Members| members.all().contains(s.me);
+    let is_wanted = raft.spec.members.wanted().contains(state.me);
+    let had_vote = |members: Members| members.all().contains(state.me);
     let was_member =
-        had_vote(raft.initial_configuration(s.me)) || s.log.configurations().any(had_vote);
+        had_vote(raft.initial_configuration(state.me)) || state.log.configurations().any(had_vote);
     Some(match (is_wanted, was_member) {
         (true, _) => "learner, not voting yet",
         (false, true) => "removed",

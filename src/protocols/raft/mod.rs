@@ -305,7 +305,8 @@ impl RaftSpec {
     pub fn check(&self) -> Result<(), InvalidSetting> {
         super::check_timer_range("election_timeout", &self.election_timeout)?;
         super::check_timer("heartbeat", self.heartbeat)?;
-        let (heartbeat, shortest) = (self.heartbeat, *self.election_timeout.0.start());
+        let heartbeat = self.heartbeat;
+        let shortest = *self.election_timeout.0.start();
         if heartbeat < shortest {
             return Ok(());
         }
@@ -323,9 +324,10 @@ impl RaftSpec {
     pub fn check_members(&self, nodes: u16) -> Result<(), InvalidSetting> {
         self.members.check(nodes)?;
         let Some(first) = self.first_leader else { return Ok(()) };
-        let all = self.members.is_empty();
-        let is_member =
-            |node| if all { node <= nodes } else { self.members.first().contains(node) };
+        let are_all_members = self.members.is_empty();
+        let is_member = |node| {
+            if are_all_members { node <= nodes } else { self.members.first().contains(node) }
+        };
         if first.node().is_some_and(is_member) {
             return Ok(());
         }
@@ -398,22 +400,23 @@ impl Protocol for Raft {
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Raft>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         if let Some(disk) = disk {
-            let slots = (1..).zip(disk.log.iter());
-            out.note(ProtocolEvent::Restored(
-                slots.map(|(k, entry)| disk.log.slot(k, entry)).collect(),
-            ));
+            let slots =
+                (1..).zip(disk.log.iter()).map(|(index, entry)| disk.log.slot(index, entry));
+            out.note(ProtocolEvent::Restored(slots.collect()));
         }
         let mut state = State::new(me, disk.cloned().unwrap_or_default());
         // Report the initial role to the trace. A node always boots as a follower (§5.2), but is
         // shown as a `Listener` if it is not a voting member.
         state.said = self.role(&state);
-        out.note(ProtocolEvent::Role { role: state.said, epoch: state.term });
-        let is_first = state.term == 0 && self.spec.first_leader == Some(Address::Node(me));
-        let timeout = self.spec.election_timeout.0.clone();
-        out.arm(
-            Timer::Election,
-            if is_first { FIRST_LEADER_TIMEOUT..=FIRST_LEADER_TIMEOUT } else { timeout },
-        );
+        out.note(ProtocolEvent::Role { role: state.reported_role(), epoch: state.term });
+
+        let is_first_leader = state.term == 0 && self.spec.first_leader == Some(Address::Node(me));
+        let timeout = if is_first_leader {
+            FIRST_LEADER_TIMEOUT..=FIRST_LEADER_TIMEOUT
+        } else {
+            self.spec.election_timeout.0.clone()
+        };
+        out.arm(Timer::Election, timeout);
         state
     }
 
@@ -489,6 +492,8 @@ impl Protocol for Raft {
             return self.spec.members.ask(on);
         }
         let found = self.switches().into_iter().find(|(name, _)| *name == switch);
-        found.map(|(_, place)| *place = on).is_some()
+        let Some((_, value)) = found else { return false };
+        *value = on;
+        true
     }
 }

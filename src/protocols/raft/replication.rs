@@ -48,12 +48,12 @@ impl Step<'_> {
     fn replicate_to(&mut self, node: u16, batch: &mut CachedBatch) {
         let last = self.state.log.last_index();
         loop {
-            let peer = &self.state.peers[usize::from(node) - 1];
+            let peer = self.state.peer(node);
             if peer.probing || peer.next > last || peer.unanswered >= UNANSWERED_MAX {
                 return;
             }
             let sent = self.send_entries(node, batch);
-            let peer = &mut self.state.peers[usize::from(node) - 1];
+            let peer = self.state.peer_mut(node);
             peer.next += sent;
             peer.unanswered += 1;
         }
@@ -61,7 +61,7 @@ impl Step<'_> {
 
     /// Sends a follower one batch, starting at its `next` index. Returns the number of entries.
     fn send_entries(&mut self, node: u16, batch: &mut CachedBatch) -> u64 {
-        let next = self.state.peers[usize::from(node) - 1].next;
+        let next = self.state.peer(node).next;
         if batch.first_index != next || batch.entries.is_empty() {
             *batch =
                 CachedBatch { first_index: next, entries: self.state.log.slice(next, ENTRIES_MAX) };
@@ -73,10 +73,14 @@ impl Step<'_> {
 
     fn send_append(&mut self, node: u16, next: u64, entries: Entries) {
         let previous_index = next - 1;
-        let previous_term = self.state.log.term_at(previous_index).unwrap_or(0);
-        let (term, commit, round) = (self.state.term, self.state.commit, self.state.round);
-        let msg =
-            Message::AppendEntries { term, previous_index, previous_term, entries, commit, round };
+        let msg = Message::AppendEntries {
+            term: self.state.term,
+            previous_index,
+            previous_term: self.state.log.term_at(previous_index).unwrap_or(0),
+            entries,
+            commit: self.state.commit,
+            round: self.state.round,
+        };
         self.send(node, msg);
     }
 
@@ -86,7 +90,7 @@ impl Step<'_> {
     }
 
     /// Handles the heartbeat timer (§5.2).
-    pub(super) fn heartbeat_due(&mut self) {
+    pub(super) fn on_heartbeat_timeout(&mut self) {
         if self.state.role != Role::Leader {
             return;
         }
@@ -102,7 +106,7 @@ impl Step<'_> {
         self.state.round += 1;
         for node in 1..=self.raft.nodes {
             if self.replicates_to(node) {
-                let next = self.state.peers[usize::from(node) - 1].next;
+                let next = self.state.peer(node).next;
                 self.send_append(node, next, Entries::NONE);
             }
         }
@@ -110,53 +114,66 @@ impl Step<'_> {
 
     /// Handles an `AppendReply` (§5.3).
     pub(super) fn on_append_reply(&mut self, node: u16, round: u64, check: Check) {
-        let peer = &mut self.state.peers[usize::from(node) - 1];
+        let peer = self.state.peer_mut(node);
         peer.heard = true;
         peer.unanswered = peer.unanswered.saturating_sub(1);
-        let newer = round > peer.round;
+        let is_new_round = round > peer.round;
         peer.round = peer.round.max(round);
+
         match check {
-            Check::Matched { index } => {
-                peer.probing = false;
-                peer.matched = peer.matched.max(index);
-                self.out.react(if index < peer.matched {
-                    Reaction::KeepsMatch { index: peer.matched }
-                } else {
-                    Reaction::NotesMatch { index }
-                });
-                peer.next = peer.next.max(index + 1);
-                if index + 1 == peer.next {
-                    peer.unanswered = 0;
-                }
-                if peer.matched > self.state.commit {
-                    self.advance_commit();
-                }
-                self.replicate_to(node, &mut CachedBatch::default());
-            }
+            Check::Matched { index } => self.on_match(node, index),
             Check::Conflict { at, term, first } => self.backtrack(node, at, term, first),
         }
-        if newer {
+        if is_new_round {
             self.serve_reads();
         }
+    }
+
+    /// Handles a follower's report that its log matches the leader's up to `index`.
+    fn on_match(&mut self, node: u16, index: u64) {
+        let peer = self.state.peer_mut(node);
+        peer.probing = false;
+        peer.matched = peer.matched.max(index);
+        peer.next = peer.next.max(index + 1);
+        let has_acked_everything = index + 1 == peer.next;
+        if has_acked_everything {
+            peer.unanswered = 0;
+        }
+
+        let matched = peer.matched;
+        self.out.react(if index < matched {
+            Reaction::KeepsMatch { index: matched }
+        } else {
+            Reaction::NotesMatch { index }
+        });
+        if matched > self.state.commit {
+            self.advance_commit();
+        }
+        self.replicate_to(node, &mut CachedBatch::default());
     }
 
     /// Handles a follower's report that its log does not match the leader's. Moves the follower's
     /// `next` index back, and resends one batch of entries from there. Each call can skip a whole
     /// term of entries (the optimization at the end of §5.3).
-    fn backtrack(&mut self, node: u16, at: u64, term: u64, first: u64) {
-        let peer = &self.state.peers[usize::from(node) - 1];
-        let answers_the_latest = at + 1 == peer.next;
-        if !answers_the_latest && (peer.probing || at <= peer.matched) {
-            return self.out.ignore(Reason::NotWaiting); // A reply to an earlier request.
+    fn backtrack(&mut self, node: u16, conflict_index: u64, conflict_term: u64, term_start: u64) {
+        let peer = self.state.peer(node);
+        let answers_latest_request = conflict_index + 1 == peer.next;
+        if !answers_latest_request && (peer.probing || conflict_index <= peer.matched) {
+            return self.out.ignore(Reason::NotWaiting);
         }
-        // Choose the index from which to resend. `term` is the term of the follower's conflicting
-        // entry. If the leader also has entries of that term, resend from just after the last one.
-        // Otherwise resend from `first`, where that term starts in the follower's log.
-        let after = self.state.log.first_since(term + 1);
-        let shared = term > 0 && self.state.log.term_at(after - 1) == Some(term);
-        let next = if shared { after } else { first }.clamp(1, at.max(1));
-        let peer = &mut self.state.peers[usize::from(node) - 1];
-        (peer.next, peer.probing, peer.unanswered) = (next, true, 0);
+
+        // If the leader also has entries of the conflicting term, resend from just after the last
+        // one. Otherwise resend from where that term starts in the follower's log.
+        let after_term = self.state.log.first_since(conflict_term + 1);
+        let has_term =
+            conflict_term > 0 && self.state.log.term_at(after_term - 1) == Some(conflict_term);
+        let resend_from = if has_term { after_term } else { term_start };
+        let next = resend_from.clamp(1, conflict_index.max(1));
+
+        let peer = self.state.peer_mut(node);
+        peer.next = next;
+        peer.probing = true;
+        peer.unanswered = 0;
         self.out.react(Reaction::BacksUp { next });
         self.send_entries(node, &mut CachedBatch::default());
     }
@@ -166,20 +183,20 @@ impl Step<'_> {
         if self.state.role != Role::Leader {
             return;
         }
-        let own =
+        let own_index =
             if self.raft.spec.sync_first { self.state.synced } else { self.state.log.last_index() };
         // Fast path: return if no majority has entries beyond the commit index. That is the usual
         // case, and testing for it is cheaper than calling `majority_value` below.
         let commit = self.state.commit;
-        if !self.has_majority(own > commit, |peer| peer.matched > commit) {
+        if !self.has_majority(own_index > commit, |peer| peer.matched > commit) {
             return;
         }
-        let index = self.majority_value(own, |peer| peer.matched);
+        let index = self.majority_value(own_index, |peer| peer.matched);
         // Commit only if the entry at `index` is from the current term. A later leader may still
         // overwrite an entry from an older term, even one stored on a majority (§5.4.2, figure 8).
-        let is_own = self.state.log.term_at(index) == Some(self.state.term);
-        let commits = is_own || !self.out.follows(rules::COMMIT_OWN_TERM);
-        if index > commit && !is_own {
+        let is_current_term = self.state.log.term_at(index) == Some(self.state.term);
+        let commits = is_current_term || !self.out.follows(rules::COMMIT_OWN_TERM);
+        if index > commit && !is_current_term {
             self.out.decide(DecisionKind::CountsOldEntry { commits });
         }
         if index > commit && commits {
@@ -229,51 +246,69 @@ impl Step<'_> {
         self.reply(from, Message::AppendReply { term: self.state.term, round, check });
     }
 
-    /// Appends `entries` if the log has an entry with term `term` at index `at`, just before them.
-    /// This is the `AppendEntries` consistency check (§5.3).
-    fn check_and_append(&mut self, from: u16, at: u64, term: u64, entries: &Entries) -> Check {
-        let found = self.state.log.term_at(at);
-        if found != Some(term) {
-            self.report_containment("log check", Address::Node(from));
-            self.out.react(Reaction::LogDiffers { index: at, is_missing: found.is_none() });
-            return match found {
-                None => Check::Conflict { at, term: 0, first: self.state.log.last_index() + 1 },
-                Some(term) => Check::Conflict { at, term, first: self.state.log.first_since(term) },
+    /// Appends `entries` if the log has an entry with `previous_term` at `previous_index`. This is
+    /// the `AppendEntries` consistency check (§5.3).
+    fn check_and_append(
+        &mut self,
+        from: u16,
+        previous_index: u64,
+        previous_term: u64,
+        entries: &Entries,
+    ) -> Check {
+        let leader = Address::Node(from);
+        let found_term = self.state.log.term_at(previous_index);
+        if found_term != Some(previous_term) {
+            self.report_containment("log check", leader);
+            self.out.react(Reaction::LogDiffers {
+                index: previous_index,
+                is_missing: found_term.is_none(),
+            });
+            let first = match found_term {
+                Some(term) => self.state.log.first_since(term),
+                None => self.state.log.last_index() + 1,
             };
+            return Check::Conflict { at: previous_index, term: found_term.unwrap_or(0), first };
         }
-        let index = at + entries.len();
-        let last = self.state.log.last_index();
+
         // Skip the entries that the log already has, and truncate only where a term differs. A
         // delayed, older `AppendEntries` must not remove entries that arrived after it (§5.3).
-        let same = |k: &u64| {
-            let offered = entries.as_slice()[(*k - at - 1) as usize].term;
-            self.state.log.term_at(*k) == Some(offered)
-        };
-        let known = if entries.is_empty() || at == last {
-            0
-        } else {
-            (at + 1..=index.min(last)).take_while(same).count()
-        };
-        if known < entries.as_slice().len() {
-            let keep = at + known as u64;
-            if keep < last {
-                self.report_containment("log repair", Address::Node(from));
-                let (leader, was_committed) = (Address::Node(from), keep < self.state.commit);
-                self.out.decide(DecisionKind::Discards {
-                    first: keep + 1,
-                    last,
-                    leader,
-                    was_committed,
-                });
-                self.truncate(keep);
-            }
-            self.out.react(Reaction::Appends { first: keep + 1, last: index });
-            self.append(entries.skip(known));
-        } else if entries.is_empty() {
+        let known = self.count_known(previous_index, entries);
+        let last_known = previous_index + known as u64;
+        let last_sent = previous_index + entries.len();
+        if entries.is_empty() {
             self.out.react(Reaction::HearsLeader);
-        } else {
+        } else if last_known == last_sent {
             self.out.react(Reaction::HasEntries);
+        } else {
+            self.discard_conflicting(last_known, leader);
+            self.out.react(Reaction::Appends { first: last_known + 1, last: last_sent });
+            self.append(entries.skip(known));
         }
-        Check::Matched { index }
+        Check::Matched { index: last_sent }
+    }
+
+    /// Counts how many of `entries`, from the first, the log already has after `previous_index`.
+    fn count_known(&self, previous_index: u64, entries: &Entries) -> usize {
+        let indexed = entries.as_slice().iter().zip(previous_index + 1..);
+        indexed
+            .take_while(|(entry, index)| self.state.log.term_at(*index) == Some(entry.term))
+            .count()
+    }
+
+    /// Removes the entries after `last_kept`, if there are any, since they conflict with the leader's.
+    fn discard_conflicting(&mut self, last_kept: u64, leader: Address) {
+        let last = self.state.log.last_index();
+        if last_kept >= last {
+            return;
+        }
+        self.report_containment("log repair", leader);
+        let was_committed = last_kept < self.state.commit;
+        self.out.decide(DecisionKind::Discards {
+            first: last_kept + 1,
+            last,
+            leader,
+            was_committed,
+        });
+        self.truncate(last_kept);
     }
 }

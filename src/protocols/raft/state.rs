@@ -24,7 +24,9 @@ impl Stable {
     /// `terms`. The node's current term is `term`, or the last entry's term if that is higher.
     pub fn with_terms(term: u64, terms: impl IntoIterator<Item = u64>) -> Stable {
         let mut log = Log::default();
-        terms.into_iter().for_each(|of| log.push(Entry::no_op(of)));
+        for entry_term in terms {
+            log.push(Entry::no_op(entry_term));
+        }
         Stable { term: term.max(log.last_term()), vote: None, log }
     }
 }
@@ -45,7 +47,8 @@ pub struct Delta {
 impl Delta {
     /// Applies the write to `stable`.
     pub fn persist(&self, stable: &mut Stable) {
-        (stable.term, stable.vote) = (self.term, self.vote);
+        stable.term = self.term;
+        stable.vote = self.vote;
         if let Some(last) = self.keep {
             stable.log.truncate(last);
         }
@@ -188,6 +191,25 @@ impl State {
     /// Returns the address of the known leader.
     pub fn leader_address(&self) -> Option<Address> {
         self.leader.map(Address::Node)
+    }
+
+    /// Returns the leader's replication state for a node.
+    pub(super) fn peer(&self, node: u16) -> &Peer {
+        &self.peers[usize::from(node) - 1]
+    }
+
+    pub(super) fn peer_mut(&mut self, node: u16) -> &mut Peer {
+        &mut self.peers[usize::from(node) - 1]
+    }
+
+    /// Returns the role that was last reported to the trace.
+    pub(super) const fn reported_role(&self) -> Role {
+        self.said
+    }
+
+    /// Returns the events of this node's votes, which are reported once each vote is durable.
+    pub(super) const fn deferred_votes(&mut self) -> &mut DeferredEvents {
+        &mut self.unsaid
     }
 
     /// Returns the first invariant that this state violates.
