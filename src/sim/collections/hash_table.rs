@@ -25,6 +25,10 @@ impl<K: Copy + Eq + Hash, V> Table<K, V> {
         self.0.find(hash(key), |(stored, _)| *stored == key).map(|(_, value)| value)
     }
 
+    pub(crate) fn get_mut(&mut self, key: K) -> Option<&mut V> {
+        self.0.find_mut(hash(key), |(stored, _)| *stored == key).map(|(_, value)| value)
+    }
+
     /// Returns the value for `key`, inserting the result of `make` if it is absent.
     #[inline]
     pub fn get_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {

@@ -3,12 +3,14 @@
 
 use std::ops::RangeInclusive;
 
+use super::AwaitingLeader;
 use super::Kernel;
 use super::host::{HostEffect, TimerKey};
 use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, ClientEffect, ClientTimer, HealthMessage, Outcome};
 use crate::sim::model::node_runtime_state::ArmedTimer;
+use crate::sim::model::node_runtime_state::SendCauses;
 use crate::sim::protocol::trace_events::ProtocolEvent;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::Span;
@@ -20,7 +22,7 @@ impl Kernel {
         &mut self,
         me: Address,
         cause: EventId,
-        trigger: Option<Address>,
+        sender: Option<Address>,
         identity: Identity,
         sink: &mut TraceSink,
     ) {
@@ -32,15 +34,19 @@ impl Kernel {
                     self.send_protocol_message(me, to, handle, child(), cause, sink);
                 }
                 HostEffect::Answer { call, outcome } => {
-                    self.send_response(me, (call, outcome), child(), cause, sink);
+                    self.send_response(me, call, outcome, child(), cause, sink);
                 }
-                HostEffect::Save if self.crash_if_disk_full(me, cause, sink) => {
-                    effects[place..].iter().for_each(|effect| self.discard_effect(effect));
-                    break;
+                HostEffect::Save => {
+                    if self.crash_if_disk_full(me, cause, sink) {
+                        for unapplied in &effects[place..] {
+                            self.discard_effect(unapplied);
+                        }
+                        break;
+                    }
+                    self.write_to_disk(me, child(), cause, sink);
                 }
-                HostEffect::Save => self.write_to_disk(me, child(), cause, sink),
                 HostEffect::Arm { timer, min_delay, max_delay } => {
-                    self.arm_timer(me, timer, &(min_delay..=max_delay), child(), (cause, trigger));
+                    self.arm_timer(me, timer, &(min_delay..=max_delay), child(), cause, sender);
                 }
                 HostEffect::Disarm(timer) => {
                     self.program.disarm(me.index(), timer);
@@ -58,17 +64,19 @@ impl Kernel {
     fn send_response(
         &mut self,
         me: Address,
-        (call, outcome): (CallId, Outcome),
+        call: CallId,
+        outcome: Outcome,
         identity: Identity,
         cause: EventId,
         sink: &mut TraceSink,
     ) {
         self.count_response(me, outcome);
         let (outcome, forged_by) = self.forge_response(me, call, outcome);
-        let (outcome, stale) = self.answer_from_cache(me, call, outcome);
+        let (outcome, cached_by) = self.answer_from_cache(me, call, outcome);
         let (outcome, corrupted_by) = self.corrupt_response(me, outcome, identity);
         let envelope = Envelope::new(me, call.client, Payload::Response(call, outcome), identity);
-        self.send(envelope, (cause, forged_by.or(stale).or(corrupted_by)), sink);
+        let fault = forged_by.or(cached_by).or(corrupted_by);
+        self.send(envelope, SendCauses { handled: cause, fault }, sink);
     }
 
     fn record_protocol_event(
@@ -78,39 +86,45 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) {
-        let leads = matches!(note, ProtocolEvent::Role { role, .. } if role.leads());
-        let leads = leads && me.index() < self.node_count;
-        let (tainted, misread) =
-            (self.nodes[me.index()].state_corrupted_by, self.influencing_fault);
+        let misled_by = self.nodes[me.index()].state_corrupted_by.or(self.influencing_fault);
         self.check_node_triggers(me, note);
-        self.nodes[me.index()].last_vote = note.vote().or(self.nodes[me.index()].last_vote);
+        if let Some(vote) = note.vote() {
+            self.nodes[me.index()].last_vote = Some(vote);
+        }
+
         let degraded_by = self.degradation_causes(me, note, sink);
         // If a fault has overridden this node's protocol settings, list that fault as a possible
         // cause whenever the node changes its role.
-        let overrides = &self.nodes[me.index()].faults.switch_overrides;
-        let overridden_by = overrides.last().map(|active| active.applied);
-        let overridden_by = overridden_by.filter(|_| matches!(note, ProtocolEvent::Role { .. }));
+        let overridden_by = match self.nodes[me.index()].faults.switch_overrides.last() {
+            Some(active) if matches!(note, ProtocolEvent::Role { .. }) => Some(active.applied),
+            _ => None,
+        };
         let because = || {
             let mut causes = Causes::from_slice(&[CausalParent::Of(cause)]);
-            causes.extend(tainted.or(misread).map(CausalParent::Of));
+            causes.extend(misled_by.map(CausalParent::Of));
             causes.extend(overridden_by.map(CausalParent::Of));
             causes.extend(degraded_by);
             causes
         };
         let id = self.emit(sink, Some(me), because, EventKind::Noted(note.clone()));
+
         if self.is_service_graph {
             self.track_degradation(me, note, id);
             if *note == ProtocolEvent::Repairs {
                 self.queue_repairs();
             }
         }
-        if leads {
-            for waiting in std::mem::take(&mut self.awaiting_leader) {
-                let (fault, injected, primitive) =
-                    (waiting.fault, waiting.injected, waiting.primitive);
-                self.queue
-                    .push(self.now, PendingEvent::ApplyPrimitive { fault, injected, primitive });
-            }
+        let becomes_leader = matches!(note, ProtocolEvent::Role { role, .. } if role.leads());
+        if becomes_leader && me.index() < self.node_count {
+            self.schedule_faults_awaiting_leader();
+        }
+    }
+
+    fn schedule_faults_awaiting_leader(&mut self) {
+        for AwaitingLeader { fault, injected, primitive } in
+            std::mem::take(&mut self.awaiting_leader)
+        {
+            self.queue.push(self.now, PendingEvent::ApplyPrimitive { fault, injected, primitive });
         }
     }
 
@@ -121,15 +135,19 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) {
-        let wait = self.disk.sync.draw(self.rng, identity, Purpose::Sync);
+        let latency = self.disk.sync.draw(self.rng, identity, Purpose::Sync);
         let node = &mut self.nodes[me.index()];
-        let wait =
-            if self.safeguards.skips_fsync { Span::ZERO } else { node.faults.write_latency(wait) };
+        let latency = if self.safeguards.skips_fsync {
+            Span::ZERO
+        } else {
+            node.faults.write_latency(latency)
+        };
         let write_id = self.program.write(me.index());
         node.last_write = write_id;
-        node.sync_due = node.sync_due.max(self.now + wait);
-        let (at, incarnation) = (node.sync_due, node.incarnation);
-        let slowed_by = node.faults.write_faults.last().map(|it| it.applied);
+        node.sync_due = node.sync_due.max(self.now + latency);
+        let at = node.sync_due;
+        let incarnation = node.incarnation;
+        let slowed_by = node.faults.latest_write_fault();
         if slowed_by.is_some() {
             node.last_delayed_write = write_id;
         }
@@ -150,7 +168,8 @@ impl Kernel {
         timer: TimerKey,
         wait: &RangeInclusive<Span>,
         identity: Identity,
-        (cause, triggering_sender): (EventId, Option<Address>),
+        cause: EventId,
+        triggering_sender: Option<Address>,
     ) {
         let wait = self.scale_timer(me, self.rng.span(identity, Purpose::Timer, wait));
         let (wait, delayed_by) = self.extend_work_timer(me, timer, wait);
@@ -185,25 +204,25 @@ impl Kernel {
     ) {
         let because = || Causes::from_slice(&[CausalParent::Of(cause)]);
         let effects = self.client_outbox.take_effects();
-        let mut called = None;
+        let mut contacted = None;
         for (place, effect) in effects.iter().enumerate() {
             let child = identity.child(place as u64);
             match *effect {
                 ClientEffect::Call { to, call, op } => {
-                    called = Some(to);
+                    contacted = Some(to);
                     let Some(route) = self.route(me, to) else { continue };
                     let envelope = Envelope::new(me, route.to, Payload::Request(call, op), child);
                     self.transmit(envelope, &because, sink);
                 }
                 ClientEffect::Say { to, aside } => {
                     if let HealthMessage::Ping(_) = aside {
-                        called = Some(to);
+                        contacted = Some(to);
                     }
                     let envelope = Envelope::new(me, to, Payload::Health(aside), child);
                     self.transmit(envelope, &because, sink);
                 }
                 ClientEffect::Arm(timer, ref wait) => {
-                    self.arm_client_timer(me, timer, wait, child, (cause, called));
+                    self.arm_client_timer(me, timer, wait, child, cause, contacted);
                 }
                 ClientEffect::Disarm(timer) => {
                     let index = self.member_index(me);
@@ -234,7 +253,8 @@ impl Kernel {
         timer: ClientTimer,
         wait: &RangeInclusive<Span>,
         identity: Identity,
-        (cause, called): (EventId, Option<Address>),
+        cause: EventId,
+        contacted: Option<Address>,
     ) {
         let due = self.now + self.rng.span(identity, Purpose::Timer, wait);
         let armed = ArmedTimer {
@@ -242,7 +262,7 @@ impl Kernel {
             identity,
             armed_at: self.now,
             armed_by: CausalParent::Of(cause),
-            triggering_sender: called,
+            triggering_sender: contacted,
             delayed_by: None,
             scheduled_for: due,
         };

@@ -6,6 +6,8 @@
 //! peer that the node last heard from. Some of these candidates are irrelevant. A rerun without the
 //! fault confirms or refutes each one.
 
+use std::collections::VecDeque;
+
 use super::Kernel;
 use super::host::TimerKey;
 use super::schedule::pending_event::{Envelope, Payload};
@@ -34,7 +36,7 @@ impl EventKind {
         use crate::sim::CallEvent::{Acknowledged, DeadLettered, Decision, Enqueued};
         if let EventKind::Call(event) = self {
             return matches!(event, Enqueued { .. } | Acknowledged { .. } | DeadLettered)
-                || matches!(event, Decision(it) if it.kind.shows_work());
+                || matches!(event, Decision(decision) if decision.kind.shows_work());
         }
         !matches!(
             self,
@@ -73,7 +75,8 @@ impl Kernel {
     /// Tells a watcher that the fault which the record `applied` began has acted on `record`.
     #[inline]
     pub(crate) fn note_influence(&mut self, record: EventId, applied: Option<EventId>) {
-        if let (Some(applied), Some(names)) = (applied, &mut self.names)
+        if let Some(applied) = applied
+            && let Some(names) = &mut self.names
             && !names.influencers.contains(&applied)
         {
             names.influencers.insert(applied);
@@ -161,7 +164,8 @@ impl Kernel {
     pub(super) fn timer_causes(
         &self,
         me: Address,
-        (timer, armed): (TimerKey, &ArmedTimer),
+        timer: TimerKey,
+        armed: &ArmedTimer,
         awaits: bool,
         sink: &TraceSink,
     ) -> Causes {
@@ -177,13 +181,14 @@ impl Kernel {
         causes.extend(drifting.map(|active| CausalParent::Of(active.applied)));
         causes.extend(self.timer_fault_causes(me));
         if awaits && self.is_service_graph {
-            self.service_timeout_causes(me, (timer, armed), &mut causes);
+            self.service_timeout_causes(me, timer, armed, &mut causes);
         } else if awaits {
-            let losses = node.missed_messages.iter().rev().filter(|loss| loss.at >= armed.armed_at);
-            let missed =
-                losses.filter(|loss| armed.triggering_sender.is_none_or(|who| who == loss.peer));
-            causes
-                .extend(missed.take(MISSING_CAUSES_MAX).map(|loss| CausalParent::LackOf(loss.id)));
+            blame_losses(
+                &node.missed_messages,
+                armed.armed_at,
+                armed.triggering_sender,
+                &mut causes,
+            );
             self.blame_impaired(me, armed.triggering_sender, &mut causes);
         }
         causes
@@ -198,46 +203,55 @@ impl Kernel {
         timer: ClientTimer,
         sink: &TraceSink,
     ) -> Causes {
-        let (awaits, extra) = (timer.awaits(), timer == ClientTimer::Extra);
         let mut causes = Causes::new();
         if !keeps_messages(sink) {
             return causes;
         }
+        let client = &self.client_hosts[self.member_index(me)];
         causes.push(armed.armed_by);
-        if extra {
-            let surges = &self.client_hosts[self.member_index(me)].surges;
-            causes.extend(surges.iter().map(|active| CausalParent::Of(active.applied)));
+        if timer == ClientTimer::Extra {
+            causes.extend(client.surges.iter().map(|surge| CausalParent::Of(surge.applied)));
         }
-        if awaits {
-            let own = self.client_hosts[self.member_index(me)].missed_messages.iter().rev();
-            // A monitor's health probe goes to a single node, so only messages lost to or from that
-            // node can explain its timeout.
-            let probed = armed.triggering_sender.filter(|_| matches!(me, Address::Monitor(_)));
-            let own = own.filter(|loss| probed.is_none_or(|node| node == loss.peer));
-            let own = own.filter(|loss| loss.at >= armed.armed_at).take(MISSING_CAUSES_MAX);
-            causes.extend(own.map(|loss| CausalParent::LackOf(loss.id)));
-            let called = armed.triggering_sender.filter(|who| who.is_node());
-            if let Some(node) = called.map(|who| &self.nodes[who.index()]) {
-                let its =
-                    node.missed_messages.iter().rev().filter(|loss| loss.at >= armed.armed_at);
-                causes
-                    .extend(its.take(MISSING_CAUSES_MAX).map(|loss| CausalParent::LackOf(loss.id)));
-            }
-            let ahead = called.and_then(|who| self.blocking_message(who));
-            causes.extend(ahead.map(CausalParent::LackOf));
-            self.blame_impaired(me, probed, &mut causes);
+        if !timer.awaits() {
+            return causes;
         }
+
+        // A monitor's health probe goes to a single node, so only messages lost to or from that
+        // node can explain its timeout.
+        let contacted = armed.triggering_sender;
+        let probed = if matches!(me, Address::Monitor(_)) { contacted } else { None };
+        blame_losses(&client.missed_messages, armed.armed_at, probed, &mut causes);
+        if let Some(node) = contacted
+            && node.is_node()
+        {
+            let missed_by_node = &self.nodes[node.index()].missed_messages;
+            blame_losses(missed_by_node, armed.armed_at, None, &mut causes);
+            causes.extend(self.blocking_message(node).map(CausalParent::LackOf));
+        }
+        self.blame_impaired(me, probed, &mut causes);
         causes
     }
 
     /// Adds to `causes` the events that crashed, paused or slowed the peer `only`, or any peer if
     /// `only` is `None`.
     fn blame_impaired(&self, me: Address, only: Option<Address>, causes: &mut Causes) {
-        let peers = self.impaired_nodes.iter().filter(|k| {
-            let peer = Address::Node(**k + 1);
-            peer != me && only.is_none_or(|who| who == peer)
-        });
-        let stopped = peers.filter_map(|k| self.nodes[usize::from(*k)].impaired_since);
-        causes.extend(stopped.take(MISSING_CAUSES_MAX).map(|(_, id)| CausalParent::LackOf(id)));
+        let is_suspect = |peer: &Address| *peer != me && only.is_none_or(|only| only == *peer);
+        let suspects = self.impaired_nodes.iter().copied().filter(is_suspect);
+        let impairments = suspects.filter_map(|peer| self.nodes[peer.index()].impaired_by());
+        causes.extend(impairments.take(MISSING_CAUSES_MAX).map(CausalParent::LackOf));
     }
+}
+
+/// Adds to `causes` the latest messages that were missed from the time `since` on, to or from the
+/// peer `only`, or any peer if `only` is `None`.
+fn blame_losses(
+    missed: &VecDeque<MissedMessage>,
+    since: Instant,
+    only: Option<Address>,
+    causes: &mut Causes,
+) {
+    let is_relevant =
+        |loss: &&MissedMessage| loss.at >= since && only.is_none_or(|peer| peer == loss.peer);
+    let latest = missed.iter().rev().filter(is_relevant).take(MISSING_CAUSES_MAX);
+    causes.extend(latest.map(|loss| CausalParent::LackOf(loss.id)));
 }

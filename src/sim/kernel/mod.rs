@@ -7,6 +7,7 @@
 mod apply_effects;
 mod causality;
 pub(crate) mod director;
+mod draws;
 pub(crate) mod faults;
 pub(crate) mod host;
 pub(crate) mod node_states;
@@ -85,6 +86,15 @@ pub(super) struct InjectedFault {
     pub changed: Vec<ChangedNode>,
 }
 
+/// The event that a node or client is handling.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct HandledEvent {
+    /// Its record, which the handler's effects cite as their cause.
+    pub record: EventId,
+    /// The key from which those effects derive their random values.
+    pub identity: Identity,
+}
+
 /// The state of a simulated world, independent of the protocol.
 #[derive(Clone, Debug)]
 pub(super) struct Kernel {
@@ -122,9 +132,9 @@ pub(super) struct Kernel {
     pub awaiting_leader: Vec<AwaitingLeader>,
     /// Injected faults that start only when a trigger event, such as an election, occurs.
     pub awaiting_trigger: Vec<AwaitingTrigger>,
-    /// Indexes of the nodes that are stopped or degraded, cached to avoid a scan when finding the
+    /// The nodes that are stopped or degraded, cached to avoid a scan when finding the
     /// causes of a timeout.
-    pub impaired_nodes: Vec<u16>,
+    pub impaired_nodes: Vec<Address>,
     /// Reusable buffer for the effects that a node produces while it handles one event.
     pub effects: Vec<HostEffect>,
     /// The trace record of the clock fault or software bug that influenced the event being handled,
@@ -142,29 +152,29 @@ pub(super) struct Kernel {
 
 impl Kernel {
     /// Starts the nodes, then the clients and monitors, at time zero.
-    pub fn new(parts: KernelSetup, sink: &mut TraceSink) -> Kernel {
-        let rng = KeyedRng::new(parts.seed);
+    pub fn new(setup: KernelSetup, sink: &mut TraceSink) -> Kernel {
+        let rng = KeyedRng::new(setup.seed);
         let mut kernel = Kernel {
-            program: parts.program,
-            is_service_graph: parts.is_service_graph,
+            program: setup.program,
+            is_service_graph: setup.is_service_graph,
             rng,
-            nodes: vec![Node::new(parts.disk.mood); parts.node_count],
-            topology: parts.topology,
-            network: parts.network,
-            disk: parts.disk,
-            queueing: parts.queueing,
+            nodes: vec![Node::new(setup.disk.mood); setup.node_count],
+            topology: setup.topology,
+            network: setup.network,
+            disk: setup.disk,
+            queueing: setup.queueing,
             checks_rollouts: true,
             now: Instant::ZERO,
             event_count: 0,
             record_count: 0,
-            digest: mix(parts.seed),
+            digest: mix(setup.seed),
             outcome_digest: 0,
             queue: Queue::new(),
-            node_count: parts.node_count,
+            node_count: setup.node_count,
             second_instances: Vec::new(),
             safeguards: Safeguards::default(),
-            client_hosts: parts.client_hosts,
-            client_count: parts.client_count,
+            client_hosts: setup.client_hosts,
+            client_count: setup.client_count,
             link_faults: Overlays::default(),
             faults: BTreeMap::new(),
             awaiting_leader: Vec::new(),
@@ -179,21 +189,44 @@ impl Kernel {
             client_outbox: ClientOutbox::new(Instant::ZERO, rng, Identity(0)),
         };
         kernel.client_outbox.has_rules_of_0_7 = !kernel.program.follows(RULES_AFTER_0_7);
-        for k in 1..=kernel.node_count as u16 {
-            kernel.start_node(Address::Node(k), Causes::new(), sink);
+        for node in kernel.node_addresses() {
+            kernel.start_node(node, Causes::new(), sink);
         }
-        for k in 1..=kernel.client_count {
-            kernel.start_client(Address::Client(k), sink);
+        for number in 1..=kernel.client_count {
+            kernel.start_client(Address::Client(number), sink);
         }
-        for k in 1..=kernel.client_hosts.len() as u16 - kernel.client_count {
-            kernel.start_client(Address::Monitor(k), sink);
+        for number in 1..=kernel.monitor_count() {
+            kernel.start_client(Address::Monitor(number), sink);
         }
         kernel
     }
 
+    /// Returns the kernel of a world, unless the world is built on something else.
+    pub(super) fn of(world: &dyn Sim) -> Option<&Kernel> {
+        world.kernel()?.downcast_ref()
+    }
+
+    pub(super) fn of_mut(world: &mut dyn Sim) -> Option<&mut Kernel> {
+        world.kernel_mut()?.downcast_mut()
+    }
+
+    /// Lists the cluster's nodes, without the second instances of equivocating nodes.
+    pub(super) fn node_addresses(&self) -> impl Iterator<Item = Address> + use<> {
+        (1..=self.node_count as u16).map(Address::Node)
+    }
+
+    /// Lists the nodes, followed by the second instances of equivocating nodes.
+    pub(super) fn instance_addresses(&self) -> impl Iterator<Item = Address> + use<> {
+        (1..=self.nodes.len() as u16).map(Address::Node)
+    }
+
+    pub(super) fn monitor_count(&self) -> u16 {
+        self.client_hosts.len() as u16 - self.client_count
+    }
+
     /// Lists the scheduled events, in no particular order.
     pub(super) fn pending(&self) -> impl Iterator<Item = (Instant, &PendingEvent)> {
-        self.queue.iter().chain(self.director.iter().flat_map(|it| it.pending()))
+        self.queue.iter().chain(self.director.iter().flat_map(|director| director.pending()))
     }
 
     /// Returns the index of `who` in `nodes`, or in `client_hosts` for a client or monitor.
@@ -206,16 +239,15 @@ impl Kernel {
 
     #[inline]
     fn step_context(&self, me: Address, identity: Identity) -> StepContext {
-        let own = &self.nodes[me.index()].clock;
-        let (clock, monotonic) = (own.read(self.now), own.monotonic(self.now));
+        let node = &self.nodes[me.index()];
         let has_bug = self.is_service_graph && self.bug(me).is_some();
         StepContext {
             instance: me.index(),
             address: self.public_address(me),
-            clock,
-            monotonic,
+            clock: node.clock.read(self.now),
+            monotonic: node.clock.monotonic(self.now),
             true_time: self.now,
-            incarnation: self.nodes[me.index()].incarnation,
+            incarnation: node.incarnation,
             identity,
             has_bug,
         }
@@ -225,69 +257,74 @@ impl Kernel {
         let id = self.emit(sink, Some(me), || because, EventKind::Booted);
         let incarnation = u64::from(self.nodes[me.index()].incarnation);
         let identity = Identity(mix(me.index() as u64 + 1)).child(incarnation);
-        let at = self.step_context(me, identity);
-        self.program.boot(&at, &mut self.effects);
+        let context = self.step_context(me, identity);
+        self.program.boot(&context, &mut self.effects);
         self.apply_node_effects(me, id, None, identity, sink);
     }
 
     fn start_client(&mut self, me: Address, sink: &mut TraceSink) {
         let id = self.emit(sink, Some(me), Causes::new, EventKind::Booted);
-        let (kind, index) =
-            (u64::from(matches!(me, Address::Monitor(_))) + 1, self.member_index(me));
+        let kind: u64 = if matches!(me, Address::Monitor(_)) { 2 } else { 1 };
         let identity = Identity(mix(kind << 32 | me.index() as u64));
         self.client_outbox.reset(self.now, identity);
+        let index = self.member_index(me);
         self.client_hosts[index].client.boot(&mut self.client_outbox);
         self.apply_client_effects(me, id, identity, sink);
     }
 
-    /// Passes an event to a node's protocol and applies the resulting effects. `trigger` is the
-    /// sender if the event is a message.
+    /// Passes an event to a node's protocol and applies the resulting effects. `sender` is set
+    /// if the event is a message.
     pub(super) fn step_node(
         &mut self,
         me: Address,
         event: &HostEvent,
-        cause: (EventId, Identity),
-        trigger: Option<Address>,
+        handled: HandledEvent,
+        sender: Option<Address>,
         sink: &mut TraceSink,
     ) {
-        let at = self.step_context(me, cause.1);
+        let context = self.step_context(me, handled.identity);
         if let Some(names) = &self.names
             && let Some(setting) = self.nodes[me.index()].faults.switch_overrides.last()
             && !names.influencers.contains(&setting.applied)
-            && self.program.depends_on_overrides(&at, event)
+            && self.program.depends_on_overrides(&context, event)
         {
-            self.note_influence(cause.0, Some(setting.applied));
+            self.note_influence(handled.record, Some(setting.applied));
         }
-        let stepped = self.program.step(&at, event, &mut self.effects);
-        if let (Some(names), Some(_)) = (&mut self.names, trigger) {
-            names.notes.reactions.extend(self.program.reaction().map(|it| (cause.0, it)));
+
+        let result = self.program.step(&context, event, &mut self.effects);
+        if let Some(names) = &mut self.names
+            && sender.is_some()
+            && let Some(reaction) = self.program.reaction()
+        {
+            names.notes.reactions.push((handled.record, reaction));
         }
+
         if !self.effects.is_empty() {
-            if stepped.read_clock {
-                self.influencing_fault =
-                    self.nodes[me.index()].faults.drifts.last().map(|active| active.applied);
+            if result.read_clock {
+                let drift = self.nodes[me.index()].faults.drifts.last();
+                self.influencing_fault = drift.map(|drift| drift.applied);
             }
-            if stepped.hit_bug {
-                self.influencing_fault = self.bug(me).map(|active| active.applied);
+            if result.hit_bug {
+                self.influencing_fault = self.bug(me).map(|bug| bug.applied);
             }
-            self.apply_node_effects(me, cause.0, trigger, cause.1, sink);
+            self.apply_node_effects(me, handled.record, sender, handled.identity, sink);
             self.influencing_fault = None;
         }
-        self.update_digest(stepped.state_summary[0]);
-        self.update_digest(stepped.state_summary[1]);
+        self.update_digest(result.state_summary[0]);
+        self.update_digest(result.state_summary[1]);
     }
 
     pub(super) fn step_client(
         &mut self,
         me: Address,
         event: ClientEvent,
-        cause: (EventId, Identity),
+        handled: HandledEvent,
         sink: &mut TraceSink,
     ) {
-        self.client_outbox.reset(self.now, cause.1);
+        self.client_outbox.reset(self.now, handled.identity);
         let index = self.member_index(me);
         self.client_hosts[index].client.step(event, &mut self.client_outbox);
-        self.apply_client_effects(me, cause.0, cause.1, sink);
+        self.apply_client_effects(me, handled.record, handled.identity, sink);
     }
 
     /// Mixes `bits` into the running hash of the run, which is used to check determinism.
@@ -327,17 +364,18 @@ impl Sim for Kernel {
                 clippy::redundant_closure_for_method_calls,
                 reason = "its lifetime is generic"
             )]
-            return self.direct(sink, |it| it.advance());
+            return self.direct(sink, |direction| direction.advance());
         }
         let Some((at, pending)) = self.queue.pop() else { return false };
         invariant!(at >= self.now, "virtual time never runs backwards");
-        let (before, events) = (self.now, self.event_count);
+        let time_before = self.now;
+        let events_before = self.event_count;
         self.now = at;
         self.process_pending(pending, sink);
-        if self.event_count == events {
+        if self.event_count == events_before {
             // The popped event had no effect (for example, it was a canceled timer), so it must not
             // advance virtual time. Restore the previous time.
-            self.now = before;
+            self.now = time_before;
         }
         true
     }
@@ -347,7 +385,7 @@ impl Sim for Kernel {
         self.now = at;
         self.update_digest(at.0);
         if let Some(cue) = Cue::of(input) {
-            return self.direct(sink, |it| it.receive(cue));
+            return self.direct(sink, |direction| direction.receive(cue));
         }
         match input {
             Input::Inject(fault, plan) => self.inject(*fault, plan, sink),
@@ -385,7 +423,9 @@ impl Sim for Kernel {
     }
 
     fn pressure(&self, who: Address) -> Option<Utilisation> {
-        self.nodes.get(who.index()).filter(|_| who.is_node())?;
+        if !who.is_node() || who.index() >= self.nodes.len() {
+            return None;
+        }
         self.program.utilisation(who.index())
     }
 

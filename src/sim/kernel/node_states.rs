@@ -17,7 +17,7 @@ pub(crate) struct NodeStates<'a, P: Protocol> {
 impl<'a, P: Protocol> NodeStates<'a, P> {
     /// Returns `None` if the world runs another protocol.
     pub fn of(world: &'a dyn Sim) -> Option<NodeStates<'a, P>> {
-        let kernel: &Kernel = world.kernel()?.downcast_ref()?;
+        let kernel = Kernel::of(world)?;
         let program: &dyn Any = &*kernel.program;
         Some(NodeStates { kernel, host: program.downcast_ref()? })
     }
@@ -45,6 +45,8 @@ impl<'a, P: Protocol> NodeStates<'a, P> {
 
 /// Returns the number of events that wait at a node, or `None` for a client or monitor.
 pub(crate) fn queue_length(world: &dyn Sim, node: Address) -> Option<usize> {
-    let kernel: &Kernel = world.kernel().filter(|_| node.is_node())?.downcast_ref()?;
-    Some(kernel.nodes[node.index()].queue_length())
+    if !node.is_node() {
+        return None;
+    }
+    Some(Kernel::of(world)?.nodes[node.index()].queue_length())
 }

@@ -17,7 +17,7 @@ pub(crate) fn send(
     (serial, op): (u32, Option<Op>),
     sink: &mut TraceSink,
 ) {
-    let Some(kernel) = world.kernel_mut().and_then(|it| it.downcast_mut::<Kernel>()) else {
+    let Some(kernel) = Kernel::of_mut(world) else {
         return;
     };
     let payload = match op {

@@ -6,10 +6,14 @@ use smallvec::SmallVec;
 use super::Kernel;
 use super::host::MessageHandle;
 use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
+use super::{HandledEvent, draws};
 use crate::sim::address::Address;
 use crate::sim::client::HealthMessage;
 use crate::sim::injection::fault_primitive::Direction;
+use crate::sim::model::network::Overlay;
 use crate::sim::model::node_runtime_state::HeldMessage;
+use crate::sim::model::node_runtime_state::SendCauses;
+use crate::sim::names::Draft;
 use crate::sim::protocol::outbox::RULES_AFTER_0_7;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::{Instant, Span};
@@ -44,9 +48,9 @@ impl Kernel {
             names.name_subject(self.program.message(handle));
         }
         let node = &self.nodes[me.index()];
-        let is_honest = node.faults.byzantine_faults.is_empty() && node.faults.flips.is_empty();
+
         if to.is_node()
-            && is_honest
+            && !node.faults.may_alter_messages()
             && node.last_synced == node.last_write
             && self.can_use_fast_path(sink)
         {
@@ -74,71 +78,77 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) {
+        let unaltered = SendCauses { handled: cause, fault: None };
         if !to.is_node() {
             let Some(health_message) = self.program.take_health_message(handle) else { return };
             let envelope = Envelope::new(me, to, Payload::Health(health_message), identity);
-            return self.send(envelope, (cause, None), sink);
+            return self.send(envelope, unaltered, sink);
         }
-        let node = &self.nodes[me.index()];
-        if node.faults.byzantine_faults.is_empty() && node.faults.flips.is_empty() {
-            let envelope = Envelope::new(me, to, Payload::Peer(handle), identity);
-            return self.send(envelope, (cause, None), sink);
+        let mut envelope = Envelope::new(me, to, Payload::Peer(handle), identity);
+        if !self.nodes[me.index()].faults.may_alter_messages() {
+            return self.send(envelope, unaltered, sink);
         }
-        let draft = |kernel: &Kernel| {
-            let (names, program) = (kernel.names.as_ref()?, &kernel.program);
-            Some(names.draft(program.message(handle), program.describe(handle)))
-        };
-        let honest = draft(self);
-        let altered_by = self.forge_message(me, to, handle);
-        if altered_by.is_none() {
+
+        let original = self.draft(handle);
+        let forged_by = self.forge_message(me, to, handle);
+        if forged_by.is_none() {
             self.note_prevented_forgery(me, to, handle, cause);
         }
         self.replay_message(me, to, handle, identity, cause, sink);
-        let corrupted_by = self.corrupt_message(me, handle, identity);
-        let primitive = altered_by.or(corrupted_by.map(|(primitive, _)| primitive));
-        if let (Some(honest), Some(altered), Some(names)) =
-            (honest, primitive.and_then(|_| draft(self)), &mut self.names)
+        let flip = self.corrupt_message(me, handle, identity);
+
+        let altered_by = forged_by.or(flip.map(|flip| flip.applied));
+        if altered_by.is_some()
+            && let Some(original) = original
+            && let Some(altered) = self.draft(handle)
+            && let Some(names) = &mut self.names
         {
-            names.observe_alteration(identity, &honest, &altered);
+            names.observe_alteration(identity, &original, &altered);
         }
-        let broken = corrupted_by
-            .filter(|(_, is_detectable)| *is_detectable)
-            .map(|(primitive, _)| primitive);
-        let envelope = Envelope {
-            corrupted_by: broken,
-            ..Envelope::new(me, to, Payload::Peer(handle), identity)
-        };
-        self.send(envelope, (cause, primitive), sink);
+        if let Some(flip) = flip
+            && flip.is_detectable()
+        {
+            envelope.corrupted_by = Some(flip.applied);
+        }
+        self.send(envelope, SendCauses { handled: cause, fault: altered_by }, sink);
+    }
+
+    /// Describes a message as it is now, if the run is watched.
+    fn draft(&self, handle: MessageHandle) -> Option<Draft> {
+        let names = self.names.as_ref()?;
+        Some(names.draft(self.program.message(handle), self.program.describe(handle)))
     }
 
     /// Sends a message, or holds it until the sender's preceding writes are durable.
-    pub(crate) fn send(
-        &mut self,
-        envelope: Envelope,
-        causes: (EventId, Option<EventId>),
-        sink: &mut TraceSink,
-    ) {
+    pub(crate) fn send(&mut self, envelope: Envelope, causes: SendCauses, sink: &mut TraceSink) {
         let instance = envelope.from.index();
         let node = &self.nodes[instance];
+        let has_pending_write = node.last_synced < node.last_write;
         let mut released_by = None;
-        if node.last_synced < node.last_write && !self.program.replies_before_fsync(instance) {
+        if has_pending_write && !self.program.replies_before_fsync(instance) {
             released_by = node.faults.early_sends.first().map(|active| active.applied);
-            let late = node.faults.write_faults.last().map(|active| active.applied);
-            // Heartbeats must not start to wait for a slow write when its fault is healed.
-            let is_disk_late = late.is_some()
-                || (node.last_synced < node.last_delayed_write
-                    && self.program.follows(RULES_AFTER_0_7));
-            if released_by.is_none() && !(is_disk_late && self.is_liveness_probe(&envelope)) {
-                let awaited_write = node.last_write;
-                let causes = (causes.0, causes.1.or(late));
-                return self.nodes[instance].held_messages.push_back(HeldMessage {
-                    awaited_write,
-                    causes,
+            if released_by.is_none() && !self.overtakes_slow_disk(&envelope) {
+                let fault = causes.fault.or(node.faults.latest_write_fault());
+                let held = HeldMessage {
+                    awaited_write: node.last_write,
+                    causes: SendCauses { fault, ..causes },
                     envelope,
-                });
+                };
+                self.nodes[instance].held_messages.push_back(held);
+                return;
             }
         }
         self.route_and_transmit(envelope, causes, released_by, sink);
+    }
+
+    /// Returns whether a message is a heartbeat or probe whose sender waits for a faulty disk.
+    fn overtakes_slow_disk(&self, envelope: &Envelope) -> bool {
+        let node = &self.nodes[envelope.from.index()];
+        // Heartbeats must not start to wait for a slow write when its fault is healed.
+        let is_disk_slow = node.faults.latest_write_fault().is_some()
+            || (node.last_synced < node.last_delayed_write
+                && self.program.follows(RULES_AFTER_0_7));
+        is_disk_slow && self.is_liveness_probe(envelope)
     }
 
     /// Routes and transmits a message. `released_by` is the event that allowed the message to
@@ -148,7 +158,7 @@ impl Kernel {
     fn route_and_transmit(
         &mut self,
         mut envelope: Envelope,
-        (cause, altered_by): (EventId, Option<EventId>),
+        causes: SendCauses,
         released_by: Option<EventId>,
         sink: &mut TraceSink,
     ) {
@@ -160,21 +170,27 @@ impl Kernel {
             return self.discard_payload(envelope.payload);
         };
         envelope.to = route.to;
-        let from = &self.nodes[envelope.from.index()];
-        let (altered_by, corrupted_by) =
-            (altered_by.or(route.equivocation), from.state_corrupted_by);
-        let slow = from.impaired_since.filter(|_| self.is_service_graph).map(|(_, id)| id);
-        let others = [released_by, altered_by, corrupted_by.or(self.influencing_fault), slow];
+
+        let sender = &self.nodes[envelope.from.index()];
+        let altered_by = causes.fault.or(route.equivocation);
+        let misled_by = sender.state_corrupted_by.or(self.influencing_fault);
+        let impaired_by = if self.is_service_graph { sender.impaired_by() } else { None };
+        let parents = [Some(causes.handled), released_by, altered_by, misled_by, impaired_by];
         // If the sender is a service, list its ongoing degradations (such as a full queue) in the
         // trace as causes of this message.
         let mut degradations = SmallVec::<[EventId; 2]>::new();
         if self.is_service_graph {
-            degradations.extend(from.degradations.start_events());
+            degradations.extend(sender.degradations.start_events());
         }
         let because = || {
-            let others =
-                others.iter().flatten().chain(degradations.iter().filter(|id| Some(**id) != slow));
-            std::iter::once(&cause).chain(others).copied().map(CausalParent::Of).collect()
+            let other_degradations = degradations.iter().filter(|id| Some(**id) != impaired_by);
+            parents
+                .iter()
+                .flatten()
+                .chain(other_degradations)
+                .copied()
+                .map(CausalParent::Of)
+                .collect()
         };
         self.transmit(envelope, &because, sink);
     }
@@ -189,8 +205,9 @@ impl Kernel {
     ) {
         loop {
             let node = &mut self.nodes[me.index()];
-            let ready = node.last_synced;
-            let Some(held) = node.held_messages.pop_front_if(|held| held.awaited_write <= ready)
+            let last_synced = node.last_synced;
+            let Some(held) =
+                node.held_messages.pop_front_if(|held| held.awaited_write <= last_synced)
             else {
                 return;
             };
@@ -201,14 +218,15 @@ impl Kernel {
     /// Responds to a ping without involving the protocol.
     pub(super) fn answer_ping(
         &mut self,
-        (me, to): (Address, Address),
+        me: Address,
+        to: Address,
         serial: u32,
-        (cause, identity): (EventId, Identity),
+        ping: HandledEvent,
         sink: &mut TraceSink,
     ) {
-        let pong =
-            Envelope::new(me, to, Payload::Health(HealthMessage::Pong(serial)), identity.child(0));
-        self.transmit(pong, &|| Causes::from_slice(&[CausalParent::Of(cause)]), sink);
+        let identity = ping.identity.child(draws::RESPONSE);
+        let pong = Envelope::new(me, to, Payload::Health(HealthMessage::Pong(serial)), identity);
+        self.transmit(pong, &|| Causes::from_slice(&[CausalParent::Of(ping.record)]), sink);
     }
 
     /// Records a send and puts the message on its link.
@@ -219,12 +237,15 @@ impl Kernel {
         because: &dyn Fn() -> Causes,
         sink: &mut TraceSink,
     ) {
-        let (from, to) = (self.public_address(envelope.from), self.public_address(envelope.to));
+        let from = self.public_address(envelope.from);
+        let to = self.public_address(envelope.to);
         envelope.from = from;
         envelope.sent = if super::causality::keeps_messages(sink) {
             let what = EventKind::Sent { to, detail: self.describe(envelope.payload) };
             let sent = self.emit(sink, Some(from), because, what);
-            if let (Some(names), Payload::Peer(handle)) = (&mut self.names, envelope.payload) {
+            if let Some(names) = &mut self.names
+                && let Payload::Peer(handle) = envelope.payload
+            {
                 names.observe_send(sent, envelope.identity, self.program.message(handle));
             }
             sent
@@ -237,14 +258,15 @@ impl Kernel {
     /// Schedules the delivery of a message whose send has been recorded, or drops it.
     #[inline(always)]
     fn schedule_delivery(&mut self, mut envelope: Envelope, sink: &mut TraceSink) {
-        let (from, to) = (envelope.from, self.public_address(envelope.to));
+        let from = envelope.from;
+        let to = self.public_address(envelope.to);
         envelope.sent_at = self.now;
-        let travel = if self.queue.len() < in_flight_max(self.node_count) {
+        let outcome = if self.queue.len() < in_flight_max(self.node_count) {
             self.decide_delivery(from, to, envelope.identity)
         } else {
             DeliveryOutcome::Lost(DropReason::Congested, None)
         };
-        match travel {
+        match outcome {
             DeliveryOutcome::Lost(why, primitive) => {
                 // Pass a reference to a clone of `envelope`, as an optimization. Taking the address
                 // of the original would force the compiler to keep it on the stack instead of in
@@ -256,8 +278,8 @@ impl Kernel {
                 envelope.delayed_by = delayed_by;
                 self.note_influence(envelope.sent, delayed_by);
                 if let Some(duplicate_at) = duplicate_at {
-                    let (payload, identity) =
-                        (self.copy_payload(envelope.payload), envelope.identity.twin());
+                    let payload = self.copy_payload(envelope.payload);
+                    let identity = envelope.identity.twin();
                     let copy = Envelope { payload, identity, ..envelope };
                     self.queue.push(duplicate_at, PendingEvent::Deliver(copy));
                 }
@@ -265,9 +287,11 @@ impl Kernel {
                 // A delayed message can make a monitor's health probe time out, just as a lost one
                 // can. If either end is a monitor, record a fault's delay as a possible cause of
                 // its timeouts.
-                for (who, peer) in [(from, to), (to, from)] {
-                    if let (Address::Monitor(_), Some(applied)) = (who, delayed_by) {
-                        self.record_missed_message(who, applied, peer);
+                if let Some(applied) = delayed_by {
+                    for (who, peer) in [(from, to), (to, from)] {
+                        if matches!(who, Address::Monitor(_)) {
+                            self.record_missed_message(who, applied, peer);
+                        }
                     }
                 }
             }
@@ -280,10 +304,10 @@ impl Kernel {
     fn decide_delivery(&self, from: Address, to: Address, identity: Identity) -> DeliveryOutcome {
         let rng = self.rng;
         if from.is_node() {
-            let holds = &self.nodes[from.index()].faults;
-            let dropped_by = holds
+            let faults = &self.nodes[from.index()].faults;
+            let dropped_by = faults
                 .omission_fault(Direction::Send, identity, rng)
-                .or_else(|| holds.withholding_fault(to));
+                .or_else(|| faults.withholding_fault(to));
             if let Some((fault, applied)) = dropped_by {
                 return DeliveryOutcome::Lost(DropReason::Fault(fault), Some(applied));
             }
@@ -291,39 +315,45 @@ impl Kernel {
         if rng.hits(identity, Purpose::Loss, self.network.loss) {
             return DeliveryOutcome::Lost(DropReason::Network, None);
         }
-        let base = self.network.between(&self.topology, from, to);
-        let mut wait = base.draw(rng, identity, Purpose::Latency);
-        let mut twice = rng.hits(identity, Purpose::Duplicate, self.network.duplicate);
-        let mut late = rng.hits(identity, Purpose::Reorder, self.network.reorder);
-        let mut delayed = None;
+
+        let latency = self.network.between(&self.topology, from, to);
+        let mut delay = latency.draw(rng, identity, Purpose::Latency);
+        let mut is_duplicated = rng.hits(identity, Purpose::Duplicate, self.network.duplicate);
+        let mut is_reordered = rng.hits(identity, Purpose::Reorder, self.network.reorder);
+        let mut delayed_by = None;
         if !self.link_faults.is_empty() {
-            for overlay in self.link_faults.on(from, to) {
-                let purpose = Purpose::Fault(overlay.fault.0);
-                if rng.hits(identity, purpose, overlay.fate.loss) {
-                    return DeliveryOutcome::Lost(
-                        DropReason::Fault(overlay.fault),
-                        Some(overlay.pulled),
-                    );
+            for link_fault in self.link_faults.on(from, to) {
+                let Overlay { fault, pulled: applied, fate: impairment } = link_fault;
+                let purpose = Purpose::Fault(fault.0);
+                if rng.hits(identity, purpose, impairment.loss) {
+                    return DeliveryOutcome::Lost(DropReason::Fault(*fault), Some(*applied));
                 }
-                if let Some(delay) = &overlay.fate.delay {
-                    wait = wait + delay.draw(rng, identity, purpose);
-                    delayed = Some(overlay.pulled);
+                if let Some(extra) = &impairment.delay {
+                    delay = delay + extra.draw(rng, identity, purpose);
+                    delayed_by = Some(*applied);
                 }
-                twice |= rng.hits(identity.child(2), purpose, overlay.fate.duplicate);
-                if rng.hits(identity.child(3), purpose, overlay.fate.reorder) {
-                    (late, delayed) = (true, Some(overlay.pulled));
+                if rng.hits(identity.child(draws::LINK_DUPLICATES), purpose, impairment.duplicate) {
+                    is_duplicated = true;
+                }
+                if rng.hits(identity.child(draws::LINK_REORDERS), purpose, impairment.reorder) {
+                    is_reordered = true;
+                    delayed_by = Some(*applied);
                 }
             }
         }
-        if late {
-            let most = Span(base.longest().0 * REORDER_LATENCIES);
-            wait = wait + rng.span(self.redraw(identity, 4), Purpose::Reorder, &(Span(1)..=most));
+
+        if is_reordered {
+            let longest = Span(latency.longest().0 * REORDER_LATENCIES);
+            let key = self.redraw(identity, draws::FORMER_REORDER_DELAY);
+            delay = delay + rng.span(key, Purpose::Reorder, &(Span(1)..=longest));
         }
-        let again = twice.then(|| {
-            let extra = base.draw(rng, self.redraw(identity, 1), Purpose::Latency);
-            self.now + wait + extra
-        });
-        DeliveryOutcome::Arrives { at: self.now + wait, duplicate_at: again, delayed_by: delayed }
+        let at = self.now + delay;
+        let mut duplicate_at = None;
+        if is_duplicated {
+            let key = self.redraw(identity, draws::FORMER_DUPLICATE_DELAY);
+            duplicate_at = Some(at + latency.draw(rng, key, Purpose::Latency));
+        }
+        DeliveryOutcome::Arrives { at, duplicate_at, delayed_by }
     }
 
     /// Returns the identity for drawing a message's extra delay. Up to 0.7.0, the draw was shared

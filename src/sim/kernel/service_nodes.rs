@@ -65,29 +65,33 @@ impl Degradation {
     }
 }
 
-/// A service's current degradations (such as a full queue), oldest first, each with the time and
-/// the trace event at which it began.
+/// A service's current degradations (such as a full queue), oldest first.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Degradations(Vec<(Degradation, Instant, EventId)>);
+pub(crate) struct Degradations(Vec<ActiveDegradation>);
+
+#[derive(Clone, Debug)]
+struct ActiveDegradation {
+    kind: Degradation,
+    since: Instant,
+    began: EventId,
+}
 
 impl Degradations {
     /// Returns the time and the trace event at which the service's oldest degradation began.
     pub fn oldest(&self) -> Option<(Instant, EventId)> {
-        self.0.first().map(|(_, at, id)| (*at, *id))
+        self.0.first().map(|active| (active.since, active.began))
     }
 
     /// Returns the event that took the service's network links down, if they are down.
     fn disconnected(&self) -> Option<EventId> {
-        let found = self
-            .0
-            .iter()
-            .find(|(degradation, ..)| *degradation == Degradation::Impaired(DISCONNECTED));
-        found.map(|(_, _, id)| *id)
+        let active =
+            self.0.iter().find(|active| active.kind == Degradation::Impaired(DISCONNECTED))?;
+        Some(active.began)
     }
 
     /// Iterates over the trace events at which the service's current degradations began.
     pub fn start_events(&self) -> impl Iterator<Item = EventId> {
-        self.0.iter().map(|(_, _, id)| *id)
+        self.0.iter().map(|active| active.began)
     }
 }
 
@@ -101,10 +105,10 @@ impl Kernel {
         timer: TimerKey,
         wait: Span,
     ) -> (Span, Option<EventId>) {
-        let holds = &self.nodes[me.index()].faults;
-        match holds.slowdowns.last() {
+        let faults = &self.nodes[me.index()].faults;
+        match faults.slowdowns.last() {
             Some(slow) if self.is_service_graph && self.program.is_work_timer(timer) => {
-                (holds.processing_time(wait), Some(slow.applied))
+                (faults.processing_time(wait), Some(slow.applied))
             }
             _ => (wait, None),
         }
@@ -123,8 +127,7 @@ impl Kernel {
         let begins =
             self.is_service_graph && matches!(Degradation::from_event(note), Some((_, true)));
         if begins && super::causality::keeps_messages(sink) {
-            let own = self.nodes[me.index()].impaired_since;
-            causes.extend(own.map(|(_, id)| CausalParent::Of(id)));
+            causes.extend(self.nodes[me.index()].impaired_by().map(CausalParent::Of));
             self.blame_dependencies(me, me, &mut causes);
         }
         causes
@@ -157,13 +160,19 @@ impl Kernel {
     pub(super) fn track_degradation(&mut self, me: Address, note: &ProtocolEvent, id: EventId) {
         let Some((degradation, begins)) = Degradation::from_event(note) else { return };
         let node = &mut self.nodes[me.index()];
-        let before = node.degradations.oldest();
-        node.degradations.0.retain(|(existing, ..)| *existing != degradation);
+        let is_impaired_by_fault = node.impaired_since != node.degradations.oldest();
+
+        node.degradations.0.retain(|active| active.kind != degradation);
         let has_room = node.degradations.0.len() < DEGRADATIONS_MAX;
         if begins && (has_room || degradation == Degradation::Impaired(DISCONNECTED)) {
-            node.degradations.0.push((degradation, self.now, id));
+            node.degradations.0.push(ActiveDegradation {
+                kind: degradation,
+                since: self.now,
+                began: id,
+            });
         }
-        if node.impaired_since == before {
+
+        if !is_impaired_by_fault {
             node.impaired_since = node.degradations.oldest();
         }
         self.refresh_impaired();
@@ -181,8 +190,8 @@ impl Kernel {
     /// Simulates a repair by the operators: schedules all active faults to heal right after the
     /// current event. Software bugs are left active, because a repair does not fix them.
     pub(super) fn queue_repairs(&mut self) {
-        let nodes = (1..=self.node_count as u16).map(Address::Node);
-        let bugs: Vec<_> = nodes.filter_map(|node| self.bug(node)).map(|bug| bug.fault).collect();
+        let bugs: Vec<_> =
+            self.node_addresses().filter_map(|node| self.bug(node)).map(|bug| bug.fault).collect();
         for fault in self.faults.keys().filter(|fault| !bugs.contains(fault)) {
             self.queue.push(self.now, PendingEvent::Heal { fault: *fault });
         }
@@ -192,35 +201,36 @@ impl Kernel {
     pub(super) fn service_timeout_causes(
         &self,
         me: Address,
-        (timer, armed): (TimerKey, &ArmedTimer),
+        timer: TimerKey,
+        armed: &ArmedTimer,
         causes: &mut Causes,
     ) {
         let target = self.program.awaited(me.index(), timer).unwrap_or(me);
         let is_on_path = |who: Address| who == target || self.program.depends_on(target, who);
-        let nodes = self.nodes.iter().take(self.node_count).zip(1..);
+
         // Look for lost messages that may explain the timeout. Check `me`, the service that it
         // awaits, and that service's dependencies. From each, take the latest loss since the timer
         // was armed.
-        let lacks = nodes.filter(|(_, k)| Address::Node(*k) == me || is_on_path(Address::Node(*k)));
-        let newest = lacks.filter_map(|(node, _)| {
-            let mut newest =
-                node.missed_messages.iter().rev().take_while(|loss| loss.at >= armed.armed_at);
-            newest.find(|loss| is_on_path(loss.peer)).map(|loss| loss.id)
-        });
-        let mut newest: Vec<EventId> = newest.collect();
-        newest.order_by_key(|id| std::cmp::Reverse(*id));
-        newest.dedup();
-        causes.extend(newest.into_iter().take(MISSING_CAUSES_MAX).map(CausalParent::LackOf));
+        let mut losses: Vec<EventId> = Vec::new();
+        for node in self.node_addresses().filter(|node| *node == me || is_on_path(*node)) {
+            let missed = self.nodes[node.index()].missed_messages.iter().rev();
+            let mut since_armed = missed.take_while(|loss| loss.at >= armed.armed_at);
+            if let Some(loss) = since_armed.find(|loss| is_on_path(loss.peer)) {
+                losses.push(loss.id);
+            }
+        }
+        losses.order_by_key(|id| std::cmp::Reverse(*id));
+        losses.dedup();
+        causes.extend(losses.into_iter().take(MISSING_CAUSES_MAX).map(CausalParent::LackOf));
+
         self.blame_dependencies(me, target, causes);
     }
 
     /// Adds to `causes` the events that stopped, slowed or saturated `target` and its dependencies.
     fn blame_dependencies(&self, me: Address, target: Address, causes: &mut Causes) {
-        let on_the_way = self.impaired_nodes.iter().filter(|k| {
-            let peer = Address::Node(**k + 1);
-            peer != me && (peer == target || self.program.depends_on(target, peer))
-        });
-        let stopped = on_the_way.filter_map(|k| self.nodes[usize::from(*k)].impaired_since);
-        causes.extend(stopped.take(MISSING_CAUSES_MAX).map(|(_, id)| CausalParent::LackOf(id)));
+        let is_on_path = |who: Address| who == target || self.program.depends_on(target, who);
+        let suspects = self.impaired_nodes.iter().filter(|peer| **peer != me && is_on_path(**peer));
+        let impairments = suspects.filter_map(|peer| self.nodes[peer.index()].impaired_by());
+        causes.extend(impairments.take(MISSING_CAUSES_MAX).map(CausalParent::LackOf));
     }
 }

@@ -5,12 +5,12 @@ use super::Kernel;
 use super::faults::disk_writes::WRITEBACK_DELAY;
 use super::host::{HostEvent, TimerKey};
 use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
+use super::{HandledEvent, draws};
 use crate::sim::address::Address;
 use crate::sim::client::{ClientEvent, ClientTimer, HealthMessage};
 use crate::sim::injection::fault_primitive::{Direction, FaultId};
 use crate::sim::model::node_runtime_state::{ArmedTimer, INBOX_MAX, ProcessState};
 use crate::sim::protocol::WriteId;
-use crate::sim::protocol::service_events::Rejection;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::Span;
 use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, EventKind, TraceSink};
@@ -32,12 +32,17 @@ impl Kernel {
             PendingEvent::ClientTimer { client, timer } => {
                 self.fire_client_timer(client, timer, sink);
             }
-            PendingEvent::Timer { node, timer } if !self.is_timer_due(node, timer) => {}
+
             PendingEvent::WorkDone { node, worker, incarnation } => {
                 self.finish_work(node, worker, incarnation, sink);
             }
-            PendingEvent::Timer { node, timer } if self.is_free(node) => {
-                self.fire_timer(node, timer, sink);
+            PendingEvent::Timer { node, timer } => {
+                let is_due = self.check_timer_entry(node, timer);
+                if is_due && self.is_free(node) {
+                    self.fire_timer(node, timer, sink);
+                } else if is_due {
+                    self.dispatch_or_defer(PendingEvent::Timer { node, timer }, sink);
+                }
             }
             other => self.dispatch_or_defer(other, sink),
         }
@@ -45,13 +50,12 @@ impl Kernel {
 
     /// Dispatches an event, unless its node is down, paused or busy.
     fn dispatch_or_defer(&mut self, pending: PendingEvent, sink: &mut TraceSink) {
-        match pending.node().filter(|node| !self.is_free(*node)) {
-            None => self.process_now(pending, sink),
-            Some(node) => {
-                if let Some(pending) = self.admit(node, pending, sink) {
-                    self.process_now(pending, sink);
-                }
-            }
+        let ready = match pending.node() {
+            Some(node) if !self.is_free(node) => self.admit(node, pending, sink),
+            _ => Some(pending),
+        };
+        if let Some(pending) = ready {
+            self.process_now(pending, sink);
         }
     }
 
@@ -59,9 +63,12 @@ impl Kernel {
     /// needs no processing time.
     fn is_free(&self, node: Address) -> bool {
         let node = &self.nodes[node.index()];
-        let slow = !self.is_service_graph && !node.faults.slowdowns.is_empty();
-        let works = !self.queueing.takes_time() && !slow && node.is_idle();
-        works && node.process_state == ProcessState::Up && !node.is_retired
+        let is_slowed = !self.is_service_graph && !node.faults.slowdowns.is_empty();
+        let needs_no_time = !self.queueing.takes_time() && !is_slowed;
+        needs_no_time
+            && node.is_idle()
+            && node.process_state == ProcessState::Up
+            && !node.is_retired
     }
 
     /// Drops or queues an event for a node that is down, paused or busy. Returns the event if it
@@ -82,8 +89,7 @@ impl Kernel {
             ProcessState::Paused => self.push_to_inbox(me, pending, sink),
             ProcessState::Down => {
                 if let PendingEvent::Deliver(envelope) = &pending {
-                    let stop = node.impaired_since.map(|(_, id)| id);
-                    self.drop_at_down_node(envelope, stop, sink);
+                    self.drop_at_down_node(envelope, node.impaired_by(), sink);
                 } else {
                     self.discard(&pending);
                 }
@@ -96,15 +102,15 @@ impl Kernel {
     /// a disk's confirmation, because nothing would repeat those.
     fn push_to_inbox(&mut self, me: Address, mut pending: PendingEvent, sink: &mut TraceSink) {
         let node = &mut self.nodes[me.index()];
-        let stop = node.impaired_since.map(|(_, id)| id);
+        let paused_by = node.impaired_by();
         if node.inbox.len() >= INBOX_MAX
             && let PendingEvent::Deliver(envelope) = &pending
         {
-            self.drop_at_receiver(envelope, DropReason::Overflow, stop, sink);
+            self.drop_at_receiver(envelope, DropReason::Overflow, paused_by, sink);
             return;
         }
         match &mut pending {
-            PendingEvent::Deliver(envelope) => envelope.delayed_by = stop,
+            PendingEvent::Deliver(envelope) => envelope.delayed_by = paused_by,
             PendingEvent::Timer { timer, .. } => {
                 let armed = self.program.armed(me.index(), *timer);
                 armed.expect("a timer that runs out is armed").scheduled_for = ArmedTimer::PARKED;
@@ -138,142 +144,154 @@ impl Kernel {
             self.drop_at_receiver(&envelope, DropReason::LinkDown, Some(since), sink);
             return;
         }
-        if let Some(primitive) = envelope.corrupted_by.filter(|_| self.safeguards.checksum) {
-            self.reject_corrupted(envelope.to, envelope.from, primitive, sink);
-            self.drop_at_receiver(&envelope, DropReason::Checksum, Some(primitive), sink);
+        if let Some(corruption) = envelope.corrupted_by
+            && self.safeguards.checksum
+        {
+            self.reject_corrupted(envelope.to, envelope.from, corruption, sink);
+            self.drop_at_receiver(&envelope, DropReason::Checksum, Some(corruption), sink);
             return;
         }
         if self.may_be_gray(&envelope) {
-            let Some(call) = self.apply_gray_faults(envelope, sink) else { return };
-            envelope = call;
+            let Some(request) = self.apply_gray_faults(envelope, sink) else { return };
+            envelope = request;
         }
-        let error =
-            (self.is_service_graph && envelope.to.is_node()).then(|| self.error_fault(&envelope));
-        let Envelope { from, to, payload, sent, identity, delayed_by, .. } = envelope;
+
+        let Envelope { from, to, payload, identity, .. } = envelope;
         self.count_event(identity);
-        let because = || {
-            let mut causes = Causes::from_slice(&[CausalParent::Of(sent)]);
-            causes.extend(delayed_by.map(CausalParent::Of));
-            causes
-        };
-        let id = if super::causality::keeps_messages(sink) {
-            let what = EventKind::Delivered { from, detail: self.describe(payload) };
-            self.emit(sink, Some(to), because, what)
-        } else {
-            self.skip_record()
-        };
+        let record = self.record_delivery(&envelope, sink);
         if to.is_node() {
-            let tally = &mut self.nodes[to.index()].counters;
-            tally.received += 1;
-            tally.requests += u64::from(matches!(payload, Payload::Request(..)));
+            let counters = &mut self.nodes[to.index()].counters;
+            counters.received += 1;
+            counters.requests += u64::from(matches!(payload, Payload::Request(..)));
             if self.crash_if_poisoned(to, sink) {
                 return self.discard_payload(payload);
             }
+            if self.is_service_graph && self.respond_with_error(&envelope, record, sink) {
+                return self.discard_payload(payload);
+            }
         }
-        if let Some(fault) = error.flatten()
-            && let Some(response) = self.rejection_response(&envelope, Rejection::Error)
-        {
-            self.respond(&envelope, response, &[id, fault], sink);
-            return self.discard_payload(payload);
+        self.dispatch_to_receiver(from, to, payload, HandledEvent { record, identity }, sink);
+    }
+
+    #[inline]
+    fn record_delivery(&mut self, envelope: &Envelope, sink: &mut TraceSink) -> EventId {
+        if !super::causality::keeps_messages(sink) {
+            return self.skip_record();
         }
-        self.dispatch_to_receiver((from, to), payload, (id, identity), sink);
+        let because = || {
+            let mut causes = Causes::from_slice(&[CausalParent::Of(envelope.sent)]);
+            causes.extend(envelope.delayed_by.map(CausalParent::Of));
+            causes
+        };
+        let what =
+            EventKind::Delivered { from: envelope.from, detail: self.describe(envelope.payload) };
+        self.emit(sink, Some(envelope.to), because, what)
     }
 
     #[inline]
     fn dispatch_to_receiver(
         &mut self,
-        (from, to): (Address, Address),
-        load: Payload,
-        (id, identity): (EventId, Identity),
+        from: Address,
+        to: Address,
+        payload: Payload,
+        handled: HandledEvent,
         sink: &mut TraceSink,
     ) {
-        match load {
+        match payload {
             Payload::Peer(handle) => {
-                self.report_bulkhead_pass(to, from, id, sink);
+                self.report_bulkhead_pass(to, from, handled.record, sink);
                 let host_event = HostEvent::Deliver { from, handle };
-                self.step_node(to, &host_event, (id, identity), Some(from), sink);
+                self.step_node(to, &host_event, handled, Some(from), sink);
             }
             Payload::Request(call, op) => {
                 self.track_read(to, call, op);
                 let host_event = HostEvent::Request { call, op };
-                self.step_node(to, &host_event, (id, identity), Some(from), sink);
+                self.step_node(to, &host_event, handled, Some(from), sink);
             }
             Payload::Response(call, outcome) => {
                 let event = ClientEvent::Answer { from, call, outcome };
-                self.step_client(to, event, (id, identity), sink);
+                self.step_client(to, event, handled, sink);
             }
             Payload::Health(HealthMessage::Ping(serial)) if to.is_node() => {
-                self.answer_ping((to, from), serial, (id, identity), sink);
+                self.answer_ping(to, from, serial, handled, sink);
             }
             Payload::Health(_) if to.is_node() => {}
             Payload::Health(health_message) => {
                 let event = ClientEvent::Heard { from, aside: health_message };
-                self.step_client(to, event, (id, identity), sink);
+                self.step_client(to, event, handled, sink);
             }
         }
     }
 
     fn omitted_on_receipt(&self, envelope: &Envelope) -> Option<(FaultId, EventId)> {
-        let to = envelope.to;
-        let holds = to.is_node().then(|| &self.nodes[to.index()].faults)?;
-        holds.omission_fault(Direction::Receive, envelope.identity, self.rng)
+        if !envelope.to.is_node() {
+            return None;
+        }
+        let faults = &self.nodes[envelope.to.index()].faults;
+        faults.omission_fault(Direction::Receive, envelope.identity, self.rng)
     }
 
     /// Returns whether a gray fault may affect this request. That is the case if the receiver has
     /// an active fault that drops or delays requests, or if such a fault has already delayed this
     /// request.
-    fn may_be_gray(&self, call: &Envelope) -> bool {
-        let may_be_request = matches!(call.payload, Payload::Request(..)) || self.is_service_graph;
-        may_be_request
-            && call.to.is_node()
-            && (call.delayed_in_incarnation.is_some()
-                || !self.nodes[call.to.index()].faults.gray_faults.is_empty())
-            && self.is_request(call)
+    fn may_be_gray(&self, envelope: &Envelope) -> bool {
+        let may_be_request =
+            matches!(envelope.payload, Payload::Request(..)) || self.is_service_graph;
+        if !may_be_request || !envelope.to.is_node() {
+            return false;
+        }
+        let is_delayed = envelope.delayed_in_incarnation.is_some();
+        let has_gray_fault = !self.nodes[envelope.to.index()].faults.gray_faults.is_empty();
+        (is_delayed || has_gray_fault) && self.is_request(envelope)
     }
 
     /// Applies the receiver's gray faults to a request. Returns the request, or `None` if a fault
     /// dropped or delayed it.
-    fn apply_gray_faults(&mut self, mut call: Envelope, sink: &mut TraceSink) -> Option<Envelope> {
-        let (from, to, identity) = (call.from, call.to, call.identity);
+    fn apply_gray_faults(
+        &mut self,
+        mut request: Envelope,
+        sink: &mut TraceSink,
+    ) -> Option<Envelope> {
+        let Envelope { from, to, identity, .. } = request;
         let node = &self.nodes[to.index()];
-        if let Some(incarnation) = call.delayed_in_incarnation {
+        if let Some(incarnation) = request.delayed_in_incarnation {
             if incarnation == node.incarnation {
-                return Some(call);
+                return Some(request);
             }
             // A gray fault delayed this request, and the receiving node crashed during the delay.
             // The request is therefore lost.
-            self.drop_at_receiver(&call, DropReason::Down, None, sink);
+            self.drop_at_receiver(&request, DropReason::Down, None, sink);
             return None;
         }
-        let mut wait = Span::ZERO;
+        let mut delay = Span::ZERO;
         for active in &node.faults.gray_faults {
             let drops = active.delay == Span::ZERO;
-            let key = if drops { identity.child(7) } else { identity.child(8) };
+            let key = identity.child(if drops { draws::GRAY_DROP } else { draws::GRAY_DELAY });
             if !self.rng.hits(key, Purpose::Fault(active.fault.0), active.rate) {
                 continue;
             }
             if drops {
-                let (why, applied) = (DropReason::Fault(active.fault), active.applied);
-                self.drop_at_receiver(&call, why, Some(applied), sink);
+                let why = DropReason::Fault(active.fault);
+                self.drop_at_receiver(&request, why, Some(active.applied), sink);
                 return None;
             }
-            wait = wait + active.delay;
-            call.delayed_by = Some(active.applied);
+            delay = delay + active.delay;
+            request.delayed_by = Some(active.applied);
         }
-        if wait == Span::ZERO {
-            return Some(call);
+        if delay == Span::ZERO {
+            return Some(request);
         }
-        call.delayed_in_incarnation = Some(node.incarnation);
-        let applied = call.delayed_by.expect("a delayed request records its fault");
-        self.note_influence(call.sent, Some(applied));
-        self.queue.push(self.now + wait, PendingEvent::Deliver(call));
+        request.delayed_in_incarnation = Some(node.incarnation);
+        let applied = request.delayed_by.expect("a delayed request records its fault");
+        self.note_influence(request.sent, Some(applied));
+        self.queue.push(self.now + delay, PendingEvent::Deliver(request));
         self.record_missed_message(from, applied, to);
         None
     }
 
     /// Returns whether an event-queue entry belongs to a timer that is still armed and is due now.
     /// If the timer has been postponed, queues the entry again for the new time.
-    fn is_timer_due(&mut self, me: Address, timer: TimerKey) -> bool {
+    fn check_timer_entry(&mut self, me: Address, timer: TimerKey) -> bool {
         let armed = self.program.armed(me.index(), timer);
         let Some(armed) = armed.filter(|armed| armed.scheduled_for == self.now) else {
             self.program.release_timer_key(timer);
@@ -292,9 +310,15 @@ impl Kernel {
         let (armed, kind) = fired.expect("a timer that runs out is armed");
         let identity = armed.identity;
         self.count_event(identity);
-        let because = self.timer_causes(me, (timer, &armed), kind.awaits, sink);
-        let id = self.emit(sink, Some(me), || because, EventKind::Fired { timer: kind.name });
-        self.step_node(me, &HostEvent::Timeout(timer), (id, identity), None, sink);
+        let because = self.timer_causes(me, timer, &armed, kind.awaits, sink);
+        let record = self.emit(sink, Some(me), || because, EventKind::Fired { timer: kind.name });
+        self.step_node(
+            me,
+            &HostEvent::Timeout(timer),
+            HandledEvent { record, identity },
+            None,
+            sink,
+        );
     }
 
     pub(crate) fn fire_client_timer(
@@ -314,31 +338,45 @@ impl Kernel {
         let identity = armed.identity;
         self.count_event(identity);
         let because = self.client_timer_causes(me, &armed, timer, sink);
-        let id = self.emit(sink, Some(me), || because, EventKind::Fired { timer: timer.name() });
-        self.step_client(me, ClientEvent::Timeout(timer), (id, identity), sink);
+        let record =
+            self.emit(sink, Some(me), || because, EventKind::Fired { timer: timer.name() });
+        self.step_client(me, ClientEvent::Timeout(timer), HandledEvent { record, identity }, sink);
     }
 
     pub(crate) fn complete_sync(
         &mut self,
         me: Address,
         write_id: WriteId,
-        (saved, identity): (EventId, Identity),
+        saved: EventId,
+        identity: Identity,
         sink: &mut TraceSink,
     ) {
-        let cache = self.flush_delay(me);
+        let flush_fault = self.flush_delay(me);
         let writeback = self.safeguards.skips_fsync.then_some(WRITEBACK_DELAY);
-        let cached = cache.map(|(after, _)| after).or(writeback).map(|after| self.now + after);
+        let time_in_cache = flush_fault.map(|(delay, _)| delay).or(writeback);
+        let durable_at = time_in_cache.map(|delay| self.now + delay);
         let disk = self.program.disk_mut(me.index());
-        let Some(synced) = disk.confirm(self.now, write_id, cached) else { return };
+        let Some(synced) = disk.confirm(self.now, write_id, durable_at) else { return };
         self.nodes[me.index()].last_synced = synced;
         self.count_event(identity);
-        let late = self.nodes[me.index()].faults.write_faults.last().map(|active| active.applied);
+
+        let cached_by = flush_fault.map(|(_, applied)| applied);
+        let delayed_by = self.nodes[me.index()].faults.latest_write_fault();
         let because = || {
-            let fault_events = cache.map(|(_, applied)| applied).into_iter().chain(late);
-            std::iter::once(saved).chain(fault_events).map(CausalParent::Of).collect()
+            [Some(saved), cached_by, delayed_by]
+                .into_iter()
+                .flatten()
+                .map(CausalParent::Of)
+                .collect()
         };
-        let id = self.emit(sink, Some(me), because, EventKind::Synced { ticket: write_id.0 });
-        self.send_held_messages(me, id, sink);
-        self.step_node(me, &HostEvent::Saved(write_id), (id, identity), None, sink);
+        let record = self.emit(sink, Some(me), because, EventKind::Synced { ticket: write_id.0 });
+        self.send_held_messages(me, record, sink);
+        self.step_node(
+            me,
+            &HostEvent::Saved(write_id),
+            HandledEvent { record, identity },
+            None,
+            sink,
+        );
     }
 }

@@ -28,7 +28,7 @@ fn describe_request(call: CallId, op: Op) -> MessageSummary {
 }
 
 pub(crate) fn describe_response(call: CallId, outcome: Outcome) -> MessageSummary {
-    let (what, number) = match outcome {
+    let (kind, number) = match outcome {
         Outcome::Read(None) => (0, 0),
         Outcome::Read(Some(value)) => (1, value),
         Outcome::Written => (2, 0),
@@ -36,7 +36,7 @@ pub(crate) fn describe_response(call: CallId, outcome: Outcome) -> MessageSummar
         Outcome::Busy => (4, 0),
         Outcome::Redirect(to) => (5, u64::from(to.and_then(Address::node).unwrap_or(0))),
     };
-    MessageSummary::new(&ANSWER, [u64::from(call.serial), what, number, 0])
+    MessageSummary::new(&ANSWER, [u64::from(call.serial), kind, number, 0])
 }
 
 impl MessageSummary {
@@ -54,8 +54,8 @@ impl MessageSummary {
 
     /// If this is the summary of a response to a client, returns the response's outcome.
     pub fn answers(&self) -> Option<Outcome> {
-        let [_, what, number, _] = self.values;
-        let outcome = match what {
+        let [_, kind, number, _] = self.values;
+        let outcome = match kind {
             0 => Outcome::Read(None),
             1 => Outcome::Read(Some(number)),
             2 => Outcome::Written,
@@ -82,8 +82,8 @@ fn describe_health_message(health_message: HealthMessage) -> MessageSummary {
 
 impl Kernel {
     /// Summarizes a message payload for the trace and the display.
-    pub(crate) fn describe(&self, load: Payload) -> MessageSummary {
-        match load {
+    pub(crate) fn describe(&self, payload: Payload) -> MessageSummary {
+        match payload {
             Payload::Peer(handle) => self.program.describe(handle),
             Payload::Request(call, op) => describe_request(call, op),
             Payload::Response(call, outcome) => describe_response(call, outcome),
@@ -92,36 +92,9 @@ impl Kernel {
     }
 
     pub(super) fn build_snapshot(&self) -> WorldSnapshot {
-        let nodes = (1..=self.node_count as u16).map(Address::Node);
         let mut flights: Vec<Flight> =
-            self.pending().filter_map(|entry| self.in_flight_message(entry)).collect();
+            self.pending().filter_map(|(due, event)| self.in_flight_message(due, event)).collect();
         flights.order_by_key(|flight| (flight.due, flight.sent));
-        let mut switches = self.program.switches();
-        switches.push((CHECKSUM, self.safeguards.checksum));
-        switches.push((SCRUB, self.safeguards.scrub));
-        for switch in self.client_hosts.iter().flat_map(|caller| caller.client.switches()) {
-            if !switches.iter().any(|(known, _)| *known == switch.0) {
-                switches.push(switch);
-            }
-        }
-        switches.extend(self.queueing.switches());
-        if self.faults.values().any(|fault| fault.bake_time.is_some()) {
-            switches.push((STAGED_ROLLOUT, self.checks_rollouts));
-        }
-        if self.safeguards.watchdog
-            || self.nodes.iter().any(|node| !node.faults.write_faults.is_empty())
-        {
-            switches.push((WATCHDOG, self.safeguards.watchdog));
-        }
-        switches.extend(self.safeguards.skips_fsync.then_some((FSYNC, false)));
-        let rules = self.rules.iter().map(|rule| (*rule, self.program.follows(rule)));
-        switches.extend(rules.filter(|(_, on)| !on || self.director.is_some()));
-        let is_held = |node: &Node| {
-            node.process_state == ProcessState::Paused || !node.faults.slowdowns.is_empty()
-        };
-        if self.safeguards.timers_first || self.nodes.iter().any(is_held) {
-            switches.push((INBOX_FIRST, !self.safeguards.timers_first));
-        }
         let links = self.link_faults.list().into_iter().map(|(from, to, overlay)| LinkSnapshot {
             from,
             to,
@@ -130,14 +103,52 @@ impl Kernel {
         });
         WorldSnapshot {
             now: self.now,
-            nodes: nodes.map(|who| self.node_snapshot(who)).collect(),
+            nodes: self.node_addresses().map(|node| self.node_snapshot(node)).collect(),
             places: self.topology.locations(),
             clients: self.client_count,
-            monitors: self.client_hosts.len() as u16 - self.client_count,
+            monitors: self.monitor_count(),
             links: links.collect(),
             flights,
-            switches,
+            switches: self.shown_switches(),
         }
+    }
+
+    /// Lists the on/off settings with their values. Some appear only once they can matter.
+    fn shown_switches(&self) -> Vec<(&'static str, bool)> {
+        let safeguards = self.safeguards;
+        let mut switches = self.program.switches();
+        switches.push((CHECKSUM, safeguards.checksum));
+        switches.push((SCRUB, safeguards.scrub));
+        for (name, on) in self.client_hosts.iter().flat_map(|host| host.client.switches()) {
+            if !switches.iter().any(|(listed, _)| *listed == name) {
+                switches.push((name, on));
+            }
+        }
+        switches.extend(self.queueing.switches());
+
+        if self.faults.values().any(|fault| fault.bake_time.is_some()) {
+            switches.push((STAGED_ROLLOUT, self.checks_rollouts));
+        }
+        let has_disk_fault = |node: &Node| !node.faults.write_faults.is_empty();
+        if safeguards.watchdog || self.nodes.iter().any(has_disk_fault) {
+            switches.push((WATCHDOG, safeguards.watchdog));
+        }
+        if safeguards.skips_fsync {
+            switches.push((FSYNC, false));
+        }
+        for rule in self.rules {
+            let on = self.program.follows(rule);
+            if !on || self.director.is_some() {
+                switches.push((rule, on));
+            }
+        }
+        let is_paused_or_slow = |node: &Node| {
+            node.process_state == ProcessState::Paused || !node.faults.slowdowns.is_empty()
+        };
+        if safeguards.timers_first || self.nodes.iter().any(is_paused_or_slow) {
+            switches.push((INBOX_FIRST, !safeguards.timers_first));
+        }
+        switches
     }
 
     fn node_snapshot(&self, who: Address) -> NodeSnapshot {
@@ -180,9 +191,10 @@ impl Kernel {
     /// Returns the display form of a queued message, or `None` if the queued event is not a
     /// message. An equivocating node runs as two instances, which are both shown under the node's
     /// address.
-    fn in_flight_message(&self, (due, pending): (Instant, &PendingEvent)) -> Option<Flight> {
+    fn in_flight_message(&self, due: Instant, pending: &PendingEvent) -> Option<Flight> {
         let PendingEvent::Deliver(envelope) = pending else { return None };
-        let (from, to) = (self.public_address(envelope.from), self.public_address(envelope.to));
+        let from = self.public_address(envelope.from);
+        let to = self.public_address(envelope.to);
         let detail = self.describe(envelope.payload);
         Some(Flight { from, to, detail, sent_at: envelope.sent_at, due, sent: envelope.sent })
     }

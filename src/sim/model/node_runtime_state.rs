@@ -114,14 +114,21 @@ impl ArmedTimer {
     }
 }
 
+/// Why a node sent a message.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SendCauses {
+    /// The event that the node was handling.
+    pub handled: EventId,
+    /// The fault event that altered or delayed the message.
+    pub fault: Option<EventId>,
+}
+
 /// An outgoing message that is waiting for a disk write.
 #[derive(Clone, Debug)]
 pub(crate) struct HeldMessage {
     /// The disk write that must be durable before the message is sent.
     pub awaited_write: WriteId,
-    /// Two causes of the message: the event that made the node send it, and the fault event that
-    /// altered or delayed it, if any.
-    pub causes: (EventId, Option<EventId>),
+    pub causes: SendCauses,
     pub envelope: Envelope,
 }
 
@@ -224,20 +231,33 @@ impl Node {
         }
     }
 
+    /// Returns the trace event since which the node has been down, paused, slow or degraded.
+    pub fn impaired_by(&self) -> Option<EventId> {
+        self.impaired_since.map(|(_, event)| event)
+    }
+
     /// Activates a fault primitive that affects only this node.
-    pub fn activate(&mut self, hold: (FaultId, EventId), primitive: &FaultPrimitive, now: Instant) {
-        self.faults.add(hold, primitive);
+    pub fn activate(
+        &mut self,
+        fault: FaultId,
+        applied: EventId,
+        primitive: &FaultPrimitive,
+        now: Instant,
+    ) {
+        self.faults.add(fault, applied, primitive);
         match primitive {
             FaultPrimitive::Disk { mood, .. } => {
-                self.durability =
-                    self.faults.worst_durability().map_or(*mood, |hold| hold.durability.max(*mood));
+                self.durability = self
+                    .faults
+                    .worst_durability()
+                    .map_or(*mood, |worst| worst.durability.max(*mood));
             }
             FaultPrimitive::Clock { step_us, .. } => {
                 self.clock.step(*step_us);
                 self.update_drift(now);
             }
             FaultPrimitive::Service { .. } | FaultPrimitive::Write { .. } => {
-                self.impaired_since.get_or_insert((now, hold.1));
+                self.impaired_since.get_or_insert((now, applied));
             }
             _ => {}
         }

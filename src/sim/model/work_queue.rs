@@ -454,9 +454,9 @@ impl Kernel {
                     return;
                 }
                 if writer.faults.is_disk_hung() {
-                    return self.stall_write(node, pending, (ticket, saved), sink);
+                    return self.stall_write(node, pending, ticket, saved, sink);
                 }
-                self.complete_sync(node, ticket, (saved, identity), sink);
+                self.complete_sync(node, ticket, saved, identity, sink);
             }
             PendingEvent::Watchdog { node, ticket, incarnation } => {
                 self.on_watchdog_timeout(node, ticket, incarnation, sink);
@@ -467,7 +467,7 @@ impl Kernel {
             }
             PendingEvent::StartFault { fault, injected, plan } => {
                 self.count_event(fault.into());
-                self.begin_fault((fault, injected), &plan, sink);
+                self.begin_fault(fault, injected, &plan, sink);
             }
             PendingEvent::ApplyPrimitive { fault, injected, primitive } => {
                 self.count_event(fault.into());

@@ -21,7 +21,7 @@ mod register;
 
 use std::any::Any;
 
-pub(crate) use register::{Notes, Register, Write};
+pub(crate) use register::{Draft, Notes, Register, Write};
 
 use super::Op;
 use super::client::DELETED;

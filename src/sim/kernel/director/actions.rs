@@ -16,21 +16,34 @@ use crate::sim::{
 /// The timeouts that only send a message again. `times out` never means one of them.
 const RETRANSMISSIONS: [&str; 2] = ["retry", "resend"];
 
+/// An armed timer that a sentence may mean.
+struct Candidate<T> {
+    due: Instant,
+    kind: TimerKind,
+    timer: T,
+}
+
 /// Picks the earliest timer of the given name, or of the only kind of timeout that is running.
-fn choose<T: Copy>(timers: &[(Instant, TimerKind, T)], name: Option<&str>) -> Result<T, Miss> {
-    let is_meant = |kind: TimerKind| {
-        name.map_or(kind.awaits && !RETRANSMISSIONS.contains(&kind.name), |name| {
-            [kind.name, timer_title(kind.name)].iter().any(|it| is_same_name(name, it))
-        })
-    };
-    let mut meant = timers.iter().filter(|it| is_meant(it.1));
-    let first = meant.clone().min_by_key(|it| it.0).filter(|first| meant.all(|it| it.1 == first.1));
-    first.map(|it| it.2).ok_or_else(|| {
-        let mut names: Vec<_> = timers.iter().map(|it| timer_title(it.1.name)).collect();
-        names.sort_unstable();
-        names.dedup();
-        Miss::Timers(names)
-    })
+fn choose<T: Copy>(candidates: &[Candidate<T>], name: Option<&str>) -> Result<T, Miss> {
+    let mut meant = candidates.iter().filter(|candidate| is_meant(candidate.kind, name));
+    if let Some(earliest) = meant.clone().min_by_key(|candidate| candidate.due)
+        && meant.all(|candidate| candidate.kind == earliest.kind)
+    {
+        return Ok(earliest.timer);
+    }
+
+    let mut running: Vec<_> =
+        candidates.iter().map(|candidate| timer_title(candidate.kind.name)).collect();
+    running.sort_unstable();
+    running.dedup();
+    Err(Miss::Timers(running))
+}
+
+fn is_meant(kind: TimerKind, name: Option<&str>) -> bool {
+    match name {
+        Some(name) => is_same_name(name, kind.name) || is_same_name(name, timer_title(kind.name)),
+        None => kind.awaits && !RETRANSMISSIONS.contains(&kind.name),
+    }
 }
 
 impl Direction<'_> {
@@ -43,21 +56,7 @@ impl Direction<'_> {
         }
         match cue.sentence {
             Sentence::Request { client, writes, key, node } => {
-                self.director.requests += 1;
-                let (kernel, identity) =
-                    (&mut *self.kernel, Identity(mix(3 << 32 | self.director.requests)));
-                let what = EventKind::Fired { timer: ClientTimer::Next.name() };
-                let cause = kernel.emit(self.sink, Some(client), Causes::new, what);
-                kernel.client_outbox.reset(kernel.now, identity);
-                kernel.client_hosts[client.index()].client.request(
-                    writes,
-                    key,
-                    node,
-                    &mut kernel.client_outbox,
-                );
-                kernel.names.iter_mut().for_each(|names| names.is_scripted = true);
-                kernel.apply_client_effects(client, cause, identity, self.sink);
-                kernel.names.iter_mut().for_each(|names| names.is_scripted = false);
+                self.request(client, writes, key, node);
             }
             Sentence::Fire { who, timer } if who.is_node() => {
                 self.fire_at_node(who, timer.as_deref(), cue.fault)?;
@@ -67,13 +66,14 @@ impl Direction<'_> {
                 // A client that times out also retries, without its backoff.
                 let timed_out =
                     self.fire_at_client(who, ClientTimer::Patience { serial: 0 }.name());
-                self.fire_at_client(who, ClientTimer::Retry { serial: 0 }.name()).or(timed_out)?;
+                let retried = self.fire_at_client(who, ClientTimer::Retry { serial: 0 }.name());
+                retried.or(timed_out)?;
             }
-            Sentence::Crash(node) if self.life(node) == ProcessState::Down => {
+            Sentence::Crash(node) if self.process_state(node) == ProcessState::Down => {
                 return Err(Miss::NotRunning);
             }
             Sentence::Crash(node) => self.crash(node, cue.fault),
-            Sentence::Restart(node) if self.life(node) != ProcessState::Down => {
+            Sentence::Restart(node) if self.process_state(node) != ProcessState::Down => {
                 return Err(Miss::NotCrashed);
             }
             Sentence::Restart(node) => {
@@ -81,7 +81,7 @@ impl Direction<'_> {
                     self.kernel.heal(active.fault, self.sink);
                 }
             }
-            Sentence::Wait(span) => self.start(Clock::RunningUntil(self.kernel.now + span)),
+            Sentence::Wait(span) => self.start_clock(Clock::RunningUntil(self.kernel.now + span)),
             Sentence::Deliver(pattern) => self.deliver(&pattern)?,
             Sentence::Intercept(..) | Sentence::CrashAfter { .. } => self.arm(cue),
             Sentence::Heal(fault) if !self.kernel.faults.contains_key(&fault) => {
@@ -94,7 +94,27 @@ impl Direction<'_> {
         Ok(())
     }
 
-    pub(super) fn life(&self, node: Address) -> ProcessState {
+    fn request(&mut self, client: Address, writes: bool, key: u64, node: Address) {
+        self.director.requests += 1;
+        let identity = Identity(mix(3 << 32 | self.director.requests));
+        let kernel = &mut *self.kernel;
+        let what = EventKind::Fired { timer: ClientTimer::Next.name() };
+        let cause = kernel.emit(self.sink, Some(client), Causes::new, what);
+
+        kernel.client_outbox.reset(kernel.now, identity);
+        let host = &mut kernel.client_hosts[client.index()];
+        host.client.request(writes, key, node, &mut kernel.client_outbox);
+
+        if let Some(names) = &mut kernel.names {
+            names.is_scripted = true;
+        }
+        kernel.apply_client_effects(client, cause, identity, self.sink);
+        if let Some(names) = &mut kernel.names {
+            names.is_scripted = false;
+        }
+    }
+
+    pub(super) fn process_state(&self, node: Address) -> ProcessState {
         self.kernel.nodes[node.index()].process_state
     }
 
@@ -122,15 +142,23 @@ impl Direction<'_> {
         name: Option<&str>,
         fault: FaultId,
     ) -> Result<(), Miss> {
-        if self.life(node) != ProcessState::Up {
+        if self.process_state(node) != ProcessState::Up {
             return Err(Miss::NotRunning);
         }
         let program = &mut self.kernel.program;
         let keys = program.timer_keys(node.index());
-        let timers = keys.iter().filter_map(|key| {
-            Some((program.armed(node.index(), *key)?.due, program.timer_kind(*key), *key))
-        });
-        let chosen = choose(&timers.collect::<Vec<_>>(), name).map(|key| program.copy_key(key));
+        let mut candidates = Vec::new();
+        for &timer in &keys {
+            if let Some(armed) = program.armed(node.index(), timer) {
+                candidates.push(Candidate {
+                    due: armed.due,
+                    kind: program.timer_kind(timer),
+                    timer,
+                });
+            }
+        }
+        // The chosen key is copied, so that all those listed can be released.
+        let chosen = choose(&candidates, name).map(|key| program.copy_key(key));
         for key in keys {
             program.release_timer_key(key);
         }
@@ -152,21 +180,24 @@ impl Direction<'_> {
     }
 
     fn fire_at_client(&mut self, who: Address, name: &str) -> Result<(), Miss> {
-        self.collect();
-        let (index, now) = (self.kernel.member_index(who), self.kernel.now);
-        let armed = &mut self.kernel.client_hosts[index].timers;
-        let timers = self.director.timers.iter().filter_map(|(_, event)| match *event {
-            PendingEvent::ClientTimer { client, timer } if client == who => {
-                let (state, kind) = (
-                    *armed.get(timer.number())?,
-                    TimerKind { name: timer.name(), awaits: timer.awaits() },
-                );
-                Some((state.due, kind, (timer, state)))
+        self.take_new_events();
+        let index = self.kernel.member_index(who);
+        let armed_timers = &mut self.kernel.client_hosts[index].timers;
+        let mut candidates = Vec::new();
+        for (_, event) in &self.director.timers {
+            if let PendingEvent::ClientTimer { client, timer } = *event
+                && client == who
+                && let Some(armed) = armed_timers.get(timer.number())
+            {
+                let kind = TimerKind { name: timer.name(), awaits: timer.awaits() };
+                candidates.push(Candidate { due: armed.due, kind, timer });
             }
-            _ => None,
-        });
-        let (timer, state) = choose(&timers.collect::<Vec<_>>(), Some(name))?;
-        armed.get_or_insert_with(timer.number(), || state).due = now;
+        }
+
+        let timer = choose(&candidates, Some(name))?;
+        if let Some(armed) = armed_timers.get_mut(timer.number()) {
+            armed.due = self.kernel.now;
+        }
         self.kernel.fire_client_timer(who, timer, self.sink);
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! Stops and starts the timers. Messages still take their time, but no timer counts it.
 
 use super::{Clock, Direction};
+use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::event_queue::Queue;
 use crate::sim::kernel::schedule::pending_event::PendingEvent;
 use crate::sim::{Address, ClientTimer, Instant, Span};
@@ -8,8 +9,8 @@ use crate::sim::{Address, ClientTimer, Instant, Span};
 /// A disk write overtakes the messages due this shortly before it, so that a reply follows its request.
 const WRITE_LEAD: Span = Span::millis(1);
 
-fn order((at, event): &(Instant, PendingEvent)) -> Instant {
-    if matches!(event, PendingEvent::Synced { .. }) { *at } else { *at + WRITE_LEAD }
+fn agenda_order(at: Instant, event: &PendingEvent) -> Instant {
+    if matches!(event, PendingEvent::Synced { .. }) { at } else { at + WRITE_LEAD }
 }
 
 const fn is_background_request(event: &PendingEvent) -> bool {
@@ -20,11 +21,11 @@ const fn is_background_request(event: &PendingEvent) -> bool {
 }
 
 impl Direction<'_> {
-    pub(super) fn stop(&mut self) {
+    pub(super) fn stop_clock(&mut self) {
         if !matches!(self.director.clock, Clock::StoppedSince(_)) {
             self.director.clock = Clock::StoppedSince(self.kernel.now);
         }
-        self.collect();
+        self.take_new_events();
     }
 
     pub(super) fn silence_clients(&mut self) {
@@ -32,55 +33,59 @@ impl Direction<'_> {
     }
 
     /// Takes over the kernel's new events, if the clock is stopped.
-    pub(super) fn collect(&mut self) {
+    pub(super) fn take_new_events(&mut self) {
         let Clock::StoppedSince(_) = self.director.clock else { return };
-        while let Some(entry) = self.kernel.queue.pop() {
-            if matches!(entry.1, PendingEvent::Timer { .. } | PendingEvent::ClientTimer { .. }) {
-                self.director.timers.push(entry);
-            } else {
-                let place = self.director.agenda.partition_point(|it| order(it) <= order(&entry));
-                self.director.agenda.insert(place, entry);
+        while let Some((at, event)) = self.kernel.queue.pop() {
+            if matches!(event, PendingEvent::Timer { .. } | PendingEvent::ClientTimer { .. }) {
+                self.director.timers.push((at, event));
+                continue;
             }
+            let agenda = &mut self.director.agenda;
+            let order = agenda_order(at, &event);
+            let position = agenda.partition_point(|(at, other)| agenda_order(*at, other) <= order);
+            agenda.insert(position, (at, event));
         }
     }
 
     /// Hands the events back. Each timer has as long left as when it was stopped.
-    pub(super) fn start(&mut self, clock: Clock) {
-        self.collect();
-        let Clock::StoppedSince(since) = std::mem::replace(&mut self.director.clock, clock) else {
-            return;
-        };
-        let (now, kernel) = (self.kernel.now, &mut *self.kernel);
+    pub(super) fn start_clock(&mut self, clock: Clock) {
+        self.take_new_events();
+        let previous = std::mem::replace(&mut self.director.clock, clock);
+        let Clock::StoppedSince(stopped_at) = previous else { return };
+
         // The old queue's wheels have turned to the last timer.
-        kernel.queue = Queue::new();
+        self.kernel.queue = Queue::new();
         for (at, event) in self.director.agenda.drain(..) {
-            kernel.queue.push(at.max(now), event);
+            self.kernel.queue.push(at.max(self.kernel.now), event);
         }
         for (at, event) in std::mem::take(&mut self.director.timers) {
-            let armed = match event {
-                _ if clock != Clock::Running && is_background_request(&event) => {
-                    self.director.timers.push((at, event));
-                    continue;
-                }
-                PendingEvent::Timer { node, timer } => kernel.program.armed(node.index(), timer),
-                PendingEvent::ClientTimer { client, timer } => {
-                    let index = kernel.member_index(client);
-                    let timers = &mut kernel.client_hosts[index].timers;
-                    timers
-                        .get(timer.number())
-                        .copied()
-                        .map(|it| timers.get_or_insert_with(timer.number(), || it))
-                }
-                _ => None,
-            };
-            match armed.filter(|armed| armed.scheduled_for == at) {
-                Some(armed) => {
-                    armed.due = now.max(armed.due + now.since(since.max(armed.armed_at)));
-                    armed.scheduled_for = armed.due;
-                    kernel.queue.push(armed.due, event);
-                }
-                None => kernel.discard(&event),
+            if clock != Clock::Running && is_background_request(&event) {
+                self.director.timers.push((at, event));
+            } else {
+                self.kernel.resume_timer(at, event, stopped_at);
             }
         }
+    }
+}
+
+impl Kernel {
+    /// Queues a timer's entry again, later by the time for which the timer was stopped. Discards it
+    /// if the timer has been disarmed or rescheduled.
+    fn resume_timer(&mut self, scheduled_for: Instant, event: PendingEvent, stopped_at: Instant) {
+        let armed = match event {
+            PendingEvent::Timer { node, timer } => self.program.armed(node.index(), timer),
+            PendingEvent::ClientTimer { client, timer } => {
+                let index = self.member_index(client);
+                self.client_hosts[index].timers.get_mut(timer.number())
+            }
+            _ => None,
+        };
+        let Some(armed) = armed.filter(|armed| armed.scheduled_for == scheduled_for) else {
+            return self.discard(&event);
+        };
+        let time_stopped = self.now.since(stopped_at.max(armed.armed_at));
+        armed.due = self.now.max(armed.due + time_stopped);
+        armed.scheduled_for = armed.due;
+        self.queue.push(armed.due, event);
     }
 }

@@ -1,6 +1,7 @@
 //! Drops, holds, duplicates and delivers chosen messages.
 
-use super::{Direction, Director, Miss, Rule, kernel_of};
+use super::HeldByRule;
+use super::{Direction, Director, Miss, Rule};
 use crate::sim::collections::Sort;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::{Envelope, PendingEvent};
@@ -25,20 +26,22 @@ pub(crate) struct Waiting {
 impl Director {
     /// Lists the waiting messages in the order in which they were sent, which gives their ranks.
     pub fn waiting(&self, world: &dyn Sim) -> Vec<Waiting> {
-        let Some(kernel) = kernel_of(world) else { return Vec::new() };
-        let flying = self.agenda.iter().enumerate().filter_map(|(index, (_, event))| match event {
-            PendingEvent::Deliver(envelope) => Some((false, (index, envelope))),
-            _ => None,
-        });
-        let all = flying.chain(self.held().enumerate().map(|it| (true, it)));
-        let mut all: Vec<_> = all
-            .map(|(is_held, (index, it))| {
-                let (from, to, detail) = kernel.heading(it);
-                Waiting { from, to, detail, sent: it.sent, is_held, index }
-            })
-            .collect();
-        all.order_by_key(|it| it.sent);
-        all
+        let Some(kernel) = Kernel::of(world) else { return Vec::new() };
+        let describe = |envelope: &Envelope, index: usize, is_held: bool| {
+            let (from, to, detail) = kernel.heading(envelope);
+            Waiting { from, to, detail, sent: envelope.sent, is_held, index }
+        };
+        let mut waiting = Vec::new();
+        for (index, (_, event)) in self.agenda.iter().enumerate() {
+            if let PendingEvent::Deliver(envelope) = event {
+                waiting.push(describe(envelope, index, false));
+            }
+        }
+        for (index, envelope) in self.held().enumerate() {
+            waiting.push(describe(envelope, index, true));
+        }
+        waiting.order_by_key(|message| message.sent);
+        waiting
     }
 }
 
@@ -55,14 +58,13 @@ impl Kernel {
 impl Direction<'_> {
     /// Removes the waiting message that a pattern selects, or the first if it has no rank.
     fn take(&mut self, pattern: &Pattern) -> Option<Envelope> {
-        let mut all = self
-            .director
-            .waiting(self.kernel)
-            .into_iter()
-            .filter(|it| pattern.matches((it.from, it.to, &it.detail), self.kernel.naming));
-        let found = all.nth(pattern.rank.unwrap_or(1) as usize - 1)?;
+        let waiting = self.director.waiting(self.kernel);
+        let mut matching = waiting.iter().filter(|message| {
+            pattern.matches((message.from, message.to, &message.detail), self.kernel.naming)
+        });
+        let found = matching.nth(pattern.rank.unwrap_or(1) as usize - 1)?;
         if found.is_held {
-            let (fault, envelope) = self.director.held.remove(found.index);
+            let HeldByRule { fault, envelope } = self.director.held.remove(found.index);
             self.heal_if_over(fault);
             return Some(envelope);
         }
@@ -83,17 +85,20 @@ impl Direction<'_> {
 
     /// Arms a rule. In manual mode, one that names a waiting message acts on it at once.
     pub(super) fn arm(&mut self, cue: Cue) {
-        let named = match &cue.sentence {
-            Sentence::Intercept(_, it) if self.director.is_manual && it.rank.is_some() => {
-                self.take(it)
+        let named_message = match &cue.sentence {
+            Sentence::Intercept(_, pattern)
+                if self.director.is_manual && pattern.rank.is_some() =>
+            {
+                self.take(pattern)
             }
             _ => None,
         };
+        let rule = self.director.rules.len();
         self.director.rules.push(Rule { cue, seen: 0, applied: None });
-        if let Some(original) =
-            named.and_then(|it| self.intercept(self.director.rules.len() - 1, it))
-        {
-            self.kernel.queue.push(self.kernel.now, PendingEvent::Deliver(original));
+
+        let Some(envelope) = named_message else { return };
+        if let Some(passed) = self.intercept(rule, envelope) {
+            self.kernel.queue.push(self.kernel.now, PendingEvent::Deliver(passed));
         }
     }
 
@@ -101,17 +106,7 @@ impl Direction<'_> {
         let PendingEvent::Deliver(envelope) = event else {
             return self.kernel.process_pending(event, self.sink);
         };
-        let ((from, to, detail), mut first) = (self.kernel.heading(&envelope), None);
-        for (index, rule) in self.director.rules.iter_mut().enumerate() {
-            if let Sentence::Intercept(_, pattern) = &rule.cue.sentence
-                && pattern.matches((from, to, &detail), self.kernel.naming)
-            {
-                rule.seen += 1;
-                first =
-                    first.or(pattern.rank.is_none_or(|rank| rank == rule.seen).then_some(index));
-            }
-        }
-        let passed = match first {
+        let passed = match self.count_against_rules(&envelope) {
             Some(rule) => self.intercept(rule, envelope),
             None => Some(envelope),
         };
@@ -120,38 +115,51 @@ impl Direction<'_> {
         }
     }
 
+    /// Counts a message in every rule whose pattern it matches. Returns the first rule that acts on it.
+    fn count_against_rules(&mut self, envelope: &Envelope) -> Option<usize> {
+        let (from, to, detail) = self.kernel.heading(envelope);
+        let mut first = None;
+        for (index, rule) in self.director.rules.iter_mut().enumerate() {
+            if let Sentence::Intercept(_, pattern) = &rule.cue.sentence
+                && pattern.matches((from, to, &detail), self.kernel.naming)
+            {
+                rule.seen += 1;
+                if first.is_none() && pattern.rank.is_none_or(|rank| rank == rule.seen) {
+                    first = Some(index);
+                }
+            }
+        }
+        first
+    }
+
     /// Applies a rule to a message. Returns the message if it goes on.
     fn intercept(&mut self, index: usize, envelope: Envelope) -> Option<Envelope> {
         let Rule { cue: Cue { fault, sentence, .. }, applied, .. } =
             self.director.rules[index].clone();
         let Sentence::Intercept(fate, pattern) = sentence else { return Some(envelope) };
         let (from, to, _) = self.kernel.heading(&envelope);
-        let applied = applied.unwrap_or_else(|| {
-            let [from, to] = [from, to].map(|end| NodeSelector::Only(vec![end]));
-            self.announce(fault, FaultPrimitive::Link { from, to, fate: LinkImpairment::default() })
-        });
+        let applied = match applied {
+            Some(applied) => applied,
+            None => self.announce_on_link(fault, from, to),
+        };
         self.director.rules[index].applied = Some(applied);
         self.kernel.count_event(envelope.identity);
-        let late = Envelope { delayed_by: Some(applied), ..envelope };
+
+        let delayed = Envelope { delayed_by: Some(applied), ..envelope };
         match fate {
             Fate::Drop => {
-                _ = self.kernel.drop_message(
-                    &envelope,
-                    DropReason::Fault(fault),
-                    Some(applied),
-                    self.sink,
-                );
+                let why = DropReason::Fault(fault);
+                self.kernel.drop_message(&envelope, why, Some(applied), self.sink);
             }
             Fate::Hold => {
                 self.kernel.record_missed_message(to, applied, from);
                 self.kernel.record_missed_message(from, applied, to);
-                self.director.held.push((fault, late));
+                self.director.held.push(HeldByRule { fault, envelope: delayed });
             }
             Fate::Duplicate => {
                 let payload = self.kernel.copy_payload(envelope.payload);
-                self.director
-                    .held
-                    .push((fault, Envelope { payload, identity: late.identity.twin(), ..late }));
+                let copy = Envelope { payload, identity: delayed.identity.twin(), ..delayed };
+                self.director.held.push(HeldByRule { fault, envelope: copy });
             }
         }
         if pattern.rank.is_some() {
@@ -161,19 +169,28 @@ impl Direction<'_> {
         (fate == Fate::Duplicate).then_some(envelope)
     }
 
+    fn announce_on_link(&mut self, fault: FaultId, from: Address, to: Address) -> EventId {
+        let from = NodeSelector::Only(vec![from]);
+        let to = NodeSelector::Only(vec![to]);
+        self.announce(fault, FaultPrimitive::Link { from, to, fate: LinkImpairment::default() })
+    }
+
     fn arrive(&mut self, envelope: Envelope) {
         let (_, to, detail) = self.kernel.heading(&envelope);
         self.kernel.process_pending(PendingEvent::Deliver(envelope), self.sink);
-        if !to.is_node() || self.life(to) == ProcessState::Down {
+        if !to.is_node() || self.process_state(to) == ProcessState::Down {
             return;
         }
-        let is_due = |rule: &mut Rule| {
-            let Sentence::CrashAfter { node, count, name } = &rule.cue.sentence else {
-                return false;
-            };
-            rule.seen += u32::from(*node == to && self.kernel.naming.means(name, &detail));
-            rule.seen == *count
-        };
+
+        for rule in &mut self.director.rules {
+            if let Sentence::CrashAfter { node, name, .. } = &rule.cue.sentence
+                && *node == to
+                && self.kernel.naming.means(name, &detail)
+            {
+                rule.seen += 1;
+            }
+        }
+        let is_due = |rule: &mut Rule| matches!(rule.cue.sentence, Sentence::CrashAfter { count, .. } if rule.seen == count);
         for rule in self.director.rules.extract_if(.., is_due).collect::<Vec<_>>() {
             self.crash(to, rule.cue.fault);
         }
@@ -181,23 +198,23 @@ impl Direction<'_> {
 
     pub(super) fn end_rules(&mut self) {
         self.end_spent_rules();
-        self.director
-            .misses
-            .extend(self.director.rules.drain(..).map(|it| (it.cue.line, Miss::NoMessage)));
+        for rule in self.director.rules.drain(..) {
+            self.director.misses.push((rule.cue.line, Miss::NoMessage));
+        }
     }
 
     /// Ends the rules that have acted. By hand, the others were typed ahead of their action.
     pub(super) fn end_spent_rules(&mut self) {
-        for rule in
-            self.director.rules.extract_if(.., |it| it.applied.is_some()).collect::<Vec<_>>()
-        {
+        let spent: Vec<Rule> =
+            self.director.rules.extract_if(.., |rule| rule.applied.is_some()).collect();
+        for rule in spent {
             self.heal_if_over(rule.cue.fault);
         }
     }
 
     fn heal_if_over(&mut self, fault: FaultId) {
-        if self.director.rules.iter().all(|it| it.cue.fault != fault) && !self.director.holds(fault)
-        {
+        let has_rule = self.director.rules.iter().any(|rule| rule.cue.fault == fault);
+        if !has_rule && !self.director.holds(fault) {
             self.kernel.heal(fault, self.sink);
         }
     }
@@ -205,9 +222,11 @@ impl Direction<'_> {
     /// Ends the rules of the faults that have been healed, and sends their messages on.
     pub(super) fn release_healed(&mut self) {
         let Kernel { faults, queue, now, .. } = &mut *self.kernel;
-        self.director.rules.retain(|it| it.applied.is_none() || faults.contains_key(&it.cue.fault));
-        for (_, envelope) in self.director.held.extract_if(.., |it| !faults.contains_key(&it.0)) {
-            queue.push(*now, PendingEvent::Deliver(envelope));
+        self.director
+            .rules
+            .retain(|rule| rule.applied.is_none() || faults.contains_key(&rule.cue.fault));
+        for held in self.director.held.extract_if(.., |held| !faults.contains_key(&held.fault)) {
+            queue.push(*now, PendingEvent::Deliver(held.envelope));
         }
     }
 }

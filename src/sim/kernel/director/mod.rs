@@ -49,6 +49,13 @@ struct Rule {
     applied: Option<EventId>,
 }
 
+/// A message that is kept back until its rule's fault is healed.
+#[derive(Clone, Debug)]
+struct HeldByRule {
+    fault: FaultId,
+    envelope: Envelope,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Director {
     pub clock: Clock,
@@ -63,18 +70,14 @@ pub(crate) struct Director {
     seed: Option<u64>,
     requests: u64,
     rules: Vec<Rule>,
-    held: Vec<(FaultId, Envelope)>,
+    held: Vec<HeldByRule>,
     timers: Vec<(Instant, PendingEvent)>,
     agenda: VecDeque<(Instant, PendingEvent)>,
 }
 
-fn kernel_of(world: &dyn Sim) -> Option<&Kernel> {
-    world.kernel()?.downcast_ref()
-}
-
 /// Names the protocol's rules that a switch can turn off, and the seed for after the script, if any.
 pub(crate) fn prepare(world: &mut dyn Sim, rules: &'static [&'static str], seed: Option<u64>) {
-    if let Some(kernel) = world.kernel_mut().and_then(|it| it.downcast_mut::<Kernel>()) {
+    if let Some(kernel) = Kernel::of_mut(world) {
         kernel.rules = rules;
         kernel.director = seed.map(|_| Box::new(Director { seed, ..Director::default() }));
     }
@@ -82,25 +85,25 @@ pub(crate) fn prepare(world: &mut dyn Sim, rules: &'static [&'static str], seed:
 
 /// Lets scripts call messages by the names that screens show.
 pub(crate) fn set_naming(world: &mut dyn Sim, naming: Naming) {
-    if let Some(kernel) = world.kernel_mut().and_then(|it| it.downcast_mut::<Kernel>()) {
+    if let Some(kernel) = Kernel::of_mut(world) {
         kernel.naming = naming;
     }
 }
 
 pub(crate) fn naming(world: &dyn Sim) -> Naming {
-    kernel_of(world).map_or(Naming::KINDS_ONLY, |kernel| kernel.naming)
+    Kernel::of(world).map_or(Naming::KINDS_ONLY, |kernel| kernel.naming)
 }
 
 impl Director {
     pub fn of(world: &dyn Sim) -> Option<&Director> {
-        kernel_of(world)?.director.as_deref()
+        Kernel::of(world)?.director.as_deref()
     }
 
     /// Returns whether nothing more happens until the next line.
     pub fn is_quiet(&self) -> bool {
         use PendingEvent::{Deliver, StartFault, Synced, WorkDone};
-        let is_work = |(_, it): &(_, _)| {
-            matches!(it, Deliver(_) | Synced { .. } | WorkDone { .. } | StartFault { .. })
+        let is_work = |(_, event): &(_, _)| {
+            matches!(event, Deliver(_) | Synced { .. } | WorkDone { .. } | StartFault { .. })
         };
         matches!(self.clock, Clock::StoppedSince(_)) && !self.agenda.iter().any(is_work)
     }
@@ -118,7 +121,7 @@ impl Director {
     }
 
     pub fn holds(&self, fault: FaultId) -> bool {
-        self.held.iter().any(|it| it.0 == fault)
+        self.held.iter().any(|held| held.fault == fault)
     }
 
     fn is_line_due(&self) -> bool {
@@ -131,7 +134,7 @@ impl Director {
     }
 
     pub(super) fn held(&self) -> impl Iterator<Item = &Envelope> {
-        self.held.iter().map(|(_, envelope)| envelope)
+        self.held.iter().map(|held| &held.envelope)
     }
 
     pub(super) fn next_at(&self, kernel: &Kernel) -> Option<Instant> {
@@ -165,7 +168,7 @@ impl Kernel {
         let mut direction = Direction { director: &mut director, kernel: self, sink };
         let result = work(&mut direction);
         direction.release_healed();
-        direction.collect();
+        direction.take_new_events();
         self.director = Some(director);
         result
     }
@@ -174,7 +177,7 @@ impl Kernel {
 impl Direction<'_> {
     /// Queues a line of the script, or carries out a timed sentence, which ends the script.
     pub fn receive(&mut self, cue: Cue) {
-        self.stop();
+        self.stop_clock();
         if self.kernel.now == Instant::ZERO {
             self.silence_clients();
             return self.director.cues.push_back(cue);
@@ -186,16 +189,17 @@ impl Direction<'_> {
 
     pub fn advance(&mut self) -> bool {
         let Some(at) = self.director.next_at(self.kernel) else { return false };
-        let (before, events) =
-            (std::mem::replace(&mut self.kernel.now, at), self.kernel.event_count);
+        let time_before = self.kernel.now;
+        let events_before = self.kernel.event_count;
+        self.kernel.now = at;
         match self.director.clock {
-            Clock::RunningUntil(end) if at == end => self.stop(),
+            Clock::RunningUntil(end) if at == end => self.stop_clock(),
             Clock::Running | Clock::RunningUntil(_) => {
                 if let Some((_, event)) = self.kernel.queue.pop() {
                     self.process(event);
                 }
-                if self.kernel.event_count == events {
-                    self.kernel.now = before;
+                if self.kernel.event_count == events_before {
+                    self.kernel.now = time_before;
                 }
                 return true;
             }
@@ -217,7 +221,7 @@ impl Direction<'_> {
         let line = cue.line;
         self.begin(cue);
         while let Some(cue) =
-            self.director.cues.pop_front_if(|it| it.sentence.is_rule() || it.line == line)
+            self.director.cues.pop_front_if(|next| next.sentence.is_rule() || next.line == line)
         {
             self.begin(cue);
         }
@@ -235,11 +239,11 @@ impl Direction<'_> {
 
     fn finish(&mut self) {
         self.end_rules();
-        for (fault, _) in &self.director.held {
-            self.kernel.heal(*fault, self.sink);
+        for held in &self.director.held {
+            self.kernel.heal(held.fault, self.sink);
         }
         self.director.is_manual = false;
-        self.start(Clock::Running);
+        self.start_clock(Clock::Running);
         if let Some(seed) = self.director.seed.take() {
             self.kernel.reseed(seed);
         }

@@ -6,6 +6,7 @@ use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{
     Content, CorruptionSite, Direction, DiskFault, FaultId, FaultPrimitive, Lie,
 };
+use crate::sim::kernel::draws;
 use crate::sim::model::node_runtime_state::{CrashDurability, ProcessState};
 use crate::sim::protocol::service_events::Rejection;
 use crate::sim::protocol::signatures::ByzantineSigner;
@@ -113,8 +114,8 @@ impl SwitchOverride {
     /// names no setting, the first one is overridden.
     pub fn apply(&self, switches: Vec<(&'static str, &mut bool)>) {
         let is_meant = |name| self.switch.as_ref().is_none_or(|switch| switch == name);
-        if let Some((_, place)) = switches.into_iter().find(|(name, _)| is_meant(*name)) {
-            *place = self.on.unwrap_or(!*place);
+        if let Some((_, value)) = switches.into_iter().find(|(name, _)| is_meant(*name)) {
+            *value = self.on.unwrap_or(!*value);
         }
     }
 }
@@ -158,6 +159,13 @@ pub(crate) struct ActiveBitFlips {
     pub rate: Rate,
 }
 
+impl ActiveBitFlips {
+    /// Returns whether a checksum detects the flips. A faulty CPU flips bits before it is computed.
+    pub fn is_detectable(&self) -> bool {
+        self.site == CorruptionSite::Transit
+    }
+}
+
 /// All faults active on one node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ActiveFaults {
@@ -181,7 +189,7 @@ impl ActiveFaults {
     /// Records a simple fault primitive, such as message omission or clock drift, as active on this
     /// node. Primitives that need more than bookkeeping are ignored here, because the kernel
     /// applies them itself.
-    pub fn add(&mut self, (fault, applied): (FaultId, EventId), primitive: &FaultPrimitive) {
+    pub fn add(&mut self, fault: FaultId, applied: EventId, primitive: &FaultPrimitive) {
         match *primitive {
             FaultPrimitive::Turn { ref switch, on, .. } => {
                 let switch = switch.clone();
@@ -288,17 +296,27 @@ impl ActiveFaults {
         self.drifts.iter().fold(0, |sum, active| sum.saturating_add(active.ppm))
     }
 
-    /// Returns the base processing time `own` plus any delay added by faults.
-    pub fn processing_time(&self, own: Span) -> Span {
-        self.slowdowns.iter().fold(own, |sum, active| sum + active.extra_time)
+    /// Returns the processing time `base` plus any delay added by faults.
+    pub fn processing_time(&self, base: Span) -> Span {
+        self.slowdowns.iter().fold(base, |sum, active| sum + active.extra_time)
     }
 
-    /// Returns the base write latency `own` plus any delay added by faults.
-    pub fn write_latency(&self, own: Span) -> Span {
-        self.write_faults.iter().fold(own, |sum, active| match active.kind {
+    /// Returns the write latency `base` plus any delay added by faults.
+    pub fn write_latency(&self, base: Span) -> Span {
+        self.write_faults.iter().fold(base, |sum, active| match active.kind {
             DiskFault::Slow(by) => sum + by,
             DiskFault::Hangs | DiskFault::Full => sum,
         })
+    }
+
+    /// Returns the trace event that applied the newest fault on disk writes.
+    pub fn latest_write_fault(&self) -> Option<EventId> {
+        self.write_faults.last().map(|active| active.applied)
+    }
+
+    /// Returns whether the node is Byzantine or flips bits in what it sends.
+    pub fn may_alter_messages(&self) -> bool {
+        !self.byzantine_faults.is_empty() || !self.flips.is_empty()
     }
 
     /// Returns whether the disk has stopped completing writes.
@@ -329,32 +347,35 @@ impl ActiveFaults {
         caches.max()
     }
 
-    /// Returns the fault that drops this message in direction `way`, if any.
+    /// Returns the fault that drops this message, if any.
     #[inline]
     pub fn omission_fault(
         &self,
-        way: Direction,
+        direction: Direction,
         identity: Identity,
         rng: KeyedRng,
     ) -> Option<(FaultId, EventId)> {
         if self.omissions.is_empty() {
             return None;
         }
-        let mut omissions = self.omissions.iter().filter(|active| active.direction == way);
-        let hit = omissions.find(|active| {
-            let key = identity.child(if way == Direction::Send { 5 } else { 6 });
-            rng.hits(key, Purpose::Fault(active.fault.0), active.rate)
+        let key = identity.child(match direction {
+            Direction::Send => draws::SEND_OMISSION,
+            Direction::Receive => draws::RECEIVE_OMISSION,
         });
-        hit.map(|active| (active.fault, active.applied))
+        let omission = self.omissions.iter().find(|active| {
+            active.direction == direction
+                && rng.hits(key, Purpose::Fault(active.fault.0), active.rate)
+        })?;
+        Some((omission.fault, omission.applied))
     }
 
     /// Returns the Byzantine fault that withholds messages from `to`, if any.
     #[inline]
     pub fn withholding_fault(&self, to: Address) -> Option<(FaultId, EventId)> {
-        let silent = |active: &&ActiveByzantineFault| match &active.behavior {
+        let withholds = |active: &&ActiveByzantineFault| match &active.behavior {
             Lie::Withhold { from } => from.members().contains(&to),
             _ => false,
         };
-        self.byzantine_faults.iter().find(silent).map(|active| (active.fault, active.applied))
+        self.byzantine_faults.iter().find(withholds).map(|active| (active.fault, active.applied))
     }
 }

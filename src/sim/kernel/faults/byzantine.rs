@@ -11,8 +11,10 @@ use crate::sim::address::Address;
 use crate::sim::client::{CallId, Outcome};
 use crate::sim::injection::fault_primitive::{FaultId, Lie};
 use crate::sim::kernel::Kernel;
+use crate::sim::kernel::draws;
 use crate::sim::kernel::host::MessageHandle;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
+use crate::sim::model::node_runtime_state::SendCauses;
 use crate::sim::model::node_runtime_state::{CrashDurability, Node};
 use crate::sim::model::work_queue::Worker;
 use crate::sim::protocol::signatures::{ByzantineSigner, LieKind};
@@ -73,35 +75,34 @@ impl Kernel {
 
     /// Returns a node's instances: the node itself, and its second instance if it is equivocating.
     pub(crate) fn instances_of(&self, who: Address) -> impl Iterator<Item = Address> + use<> {
-        let instance = self
-            .second_instances
-            .iter()
-            .find(|instance| instance.public_address == who)
-            .map(|instance| instance.internal_address);
-        std::iter::once(who).chain(instance)
+        let second = self.second_instance(who).map(|instance| instance.internal_address);
+        std::iter::once(who).chain(second)
+    }
+
+    fn second_instance(&self, node: Address) -> Option<&SecondInstance> {
+        self.second_instances.iter().find(|instance| instance.public_address == node)
     }
 
     /// Activates a Byzantine fault on a node.
     pub(super) fn apply_byzantine_fault(
         &mut self,
         who: Address,
-        all: &[Address],
-        active: (FaultId, EventId),
+        colluders: &[Address],
+        fault: FaultId,
+        applied: EventId,
         lie: &Lie,
     ) {
-        let (fault, applied) = active;
         if !who.is_node() || who.index() >= self.node_count {
             return;
         }
         let lie_kind = if let Lie::Tell { says, .. } = lie { *says } else { LieKind::Contrary };
-        let byzantine = ByzantineSigner::new(who, lie_kind, all.to_vec());
-        let active =
-            ActiveByzantineFault { fault, applied, behavior: lie.clone(), signer: byzantine };
+        let signer = ByzantineSigner::new(who, lie_kind, colluders.to_vec());
+        let active = ActiveByzantineFault { fault, applied, behavior: lie.clone(), signer };
         self.nodes[who.index()].faults.byzantine_faults.push(active);
         if let Lie::Equivocate { second } = lie
-            && !self.second_instances.iter().any(|instance| instance.public_address == who)
+            && self.second_instance(who).is_none()
         {
-            self.spawn_second_instance(who, (fault, applied), second.members());
+            self.spawn_second_instance(who, fault, applied, second.members());
         }
     }
 
@@ -110,7 +111,8 @@ impl Kernel {
     fn spawn_second_instance(
         &mut self,
         public_address: Address,
-        (fault, applied): (FaultId, EventId),
+        fault: FaultId,
+        applied: EventId,
         seen_by: &[Address],
     ) {
         let mut node = self.nodes[public_address.index()].clone();
@@ -161,13 +163,12 @@ impl Kernel {
         }
         for node in &mut self.nodes {
             node.faults.byzantine_faults.retain(|active| active.fault != fault);
-            if !node
-                .faults
-                .byzantine_faults
-                .iter()
-                .any(|active| matches!(active.behavior, Lie::Replay { .. }))
-            {
-                node.replay_history.drain(..).for_each(|(_, handle)| self.program.discard(handle));
+            let replays =
+                |active: &ActiveByzantineFault| matches!(active.behavior, Lie::Replay { .. });
+            if !node.faults.byzantine_faults.iter().any(replays) {
+                for (_, handle) in node.replay_history.drain(..) {
+                    self.program.discard(handle);
+                }
             }
         }
     }
@@ -181,7 +182,8 @@ impl Kernel {
         // The replacement has no faults whose healing could restart or resume it. Its incarnation
         // number cancels scheduled restarts, disk completions and unfinished work.
         let mut retired = Node::new(self.disk.mood);
-        (retired.is_retired, retired.incarnation) = (true, self.nodes[index].incarnation + 1);
+        retired.is_retired = true;
+        retired.incarnation = self.nodes[index].incarnation + 1;
         let old = std::mem::replace(&mut self.nodes[index], retired);
         for held in old.held_messages {
             self.discard_payload(held.envelope.payload);
@@ -210,25 +212,30 @@ impl Kernel {
         if self.second_instances.is_empty() {
             return Some(Route { to, equivocation: None });
         }
-        let name = self.public_address(from);
-        let ours = self.second_instances.iter().find(|instance| instance.public_address == name);
-        let theirs = self.second_instances.iter().find(|instance| instance.public_address == to);
-        let second = ours.is_some_and(|instance| instance.internal_address == from);
-        // `share` is true if the sender and receiver equivocate under the same fault. They then
-        // collude: first instance talks to first instance, and second to second.
-        let share = ours.zip(theirs).is_some_and(|(a, b)| a.fault == b.fault);
-        if let Some(instance) = ours.filter(|_| !share)
-            && instance.is_seen_by(to) != second
+        let sender = self.public_address(from);
+        let senders_second = self.second_instance(sender);
+        let receivers_second = self.second_instance(to);
+        let is_from_second = senders_second.is_some_and(|second| second.internal_address == from);
+        // Nodes that equivocate under the same fault collude: first instance talks to first
+        // instance, and second to second.
+        let collude = senders_second
+            .zip(receivers_second)
+            .is_some_and(|(ours, theirs)| ours.fault == theirs.fault);
+
+        if let Some(second) = senders_second
+            && !collude
+            && second.is_seen_by(to) != is_from_second
         {
             return None;
         }
-        let primitive = ours.map(|instance| instance.applied);
-        let meets =
-            theirs.filter(|instance| if share { second } else { instance.is_seen_by(name) });
-        Some(Route {
-            to: meets.map_or(to, |instance| instance.internal_address),
-            equivocation: primitive,
-        })
+        let mut route = Route { to, equivocation: senders_second.map(|second| second.applied) };
+        if let Some(second) = receivers_second {
+            let is_to_second = if collude { is_from_second } else { second.is_seen_by(sender) };
+            if is_to_second {
+                route.to = second.internal_address;
+            }
+        }
+        Some(route)
     }
 
     /// Applies a node's Byzantine faults to an outgoing message. Returns the fault event that
@@ -240,12 +247,8 @@ impl Kernel {
         handle: MessageHandle,
     ) -> Option<EventId> {
         let mut altered_by = None;
-        for active in self.nodes[me.index()]
-            .faults
-            .byzantine_faults
-            .iter()
-            .filter(|active| active.alters_messages_to(to))
-        {
+        let faults = &self.nodes[me.index()].faults.byzantine_faults;
+        for active in faults.iter().filter(|active| active.alters_messages_to(to)) {
             if self.program.forge(me.index(), handle, to, &active.signer) {
                 altered_by = Some(active.applied);
             }
@@ -269,7 +272,7 @@ impl Kernel {
         }) else {
             return;
         };
-        let all = (1..=self.node_count as u16).map(Address::Node).collect();
+        let all = self.node_addresses().collect();
         let signer = ByzantineSigner::new(active.signer.me(), active.signer.lie_kind(), all);
         let copy = self.program.copy(handle);
         if self.program.forge(me.index(), copy, to, &signer) {
@@ -286,12 +289,8 @@ impl Kernel {
         call: CallId,
         outcome: Outcome,
     ) -> (Outcome, Option<EventId>) {
-        let node = &self.nodes[me.index()];
-        let Some(active) = node
-            .faults
-            .byzantine_faults
-            .iter()
-            .find(|active| active.alters_messages_to(call.client))
+        let faults = &self.nodes[me.index()].faults.byzantine_faults;
+        let Some(active) = faults.iter().find(|active| active.alters_messages_to(call.client))
         else {
             return (outcome, None);
         };
@@ -318,29 +317,29 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[me.index()];
-        let Some((active, rate)) =
-            node.faults.byzantine_faults.iter().find_map(|active| match active.behavior {
-                Lie::Replay { rate } => Some(((active.fault, active.applied), rate)),
-                _ => None,
-            })
-        else {
-            return;
-        };
-        if node.replay_history.len() == REPLAY_HISTORY_MAX
-            && let Some((_, oldest)) = node.replay_history.pop_front()
+        let replay = node.faults.byzantine_faults.iter().find_map(|active| match active.behavior {
+            Lie::Replay { rate } => Some((active, rate)),
+            _ => None,
+        });
+        let Some((active, rate)) = replay else { return };
+
+        let history = &mut node.replay_history;
+        if history.len() == REPLAY_HISTORY_MAX
+            && let Some((_, oldest)) = history.pop_front()
         {
             self.program.discard(oldest);
         }
-        node.replay_history.push_back((to, self.program.copy(handle)));
-        let purpose = Purpose::Fault(active.0.0);
-        if !self.rng.hits(identity.child(7), purpose, rate) {
+        history.push_back((to, self.program.copy(handle)));
+
+        let purpose = Purpose::Fault(active.fault.0);
+        if !self.rng.hits(identity.child(draws::REPLAYS), purpose, rate) {
             return;
         }
-        let last = self.nodes[me.index()].replay_history.len() as u64 - 1;
-        let pick = self.rng.number(identity.child(8), purpose, &(0..=last));
-        let (to, old_message) = self.nodes[me.index()].replay_history[pick as usize];
-        let envelope =
-            Envelope::new(me, to, Payload::Peer(self.program.copy(old_message)), identity.twin());
-        self.send(envelope, (cause, Some(active.1)), sink);
+        let last = history.len() as u64 - 1;
+        let chosen = self.rng.number(identity.child(draws::REPLAYED_MESSAGE), purpose, &(0..=last));
+        let (old_receiver, old_message) = history[chosen as usize];
+        let payload = Payload::Peer(self.program.copy(old_message));
+        let causes = SendCauses { handled: cause, fault: Some(active.applied) };
+        self.send(Envelope::new(me, old_receiver, payload, identity.twin()), causes, sink);
     }
 }

@@ -10,6 +10,7 @@ use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::injection::fault_primitive::{CorruptionSite, FaultId};
 use crate::sim::kernel::Kernel;
+use crate::sim::kernel::draws;
 use crate::sim::kernel::host::MessageHandle;
 use crate::sim::kernel::schedule::pending_event::PendingEvent;
 use crate::sim::model::node_runtime_state::ProcessState;
@@ -45,18 +46,18 @@ impl Kernel {
     pub(super) fn apply_corruption(
         &mut self,
         who: Address,
-        (fault, applied): (FaultId, EventId),
-        (site, rate): (CorruptionSite, Rate),
+        fault: FaultId,
+        applied: EventId,
+        site: CorruptionSite,
+        rate: Rate,
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[who.index()];
         let identity = Identity(mix(u64::from(fault.0))).child(who.index() as u64);
         let bit = self.rng.number(identity, Purpose::Fault(fault.0), &(0..=u64::MAX - 1));
         let flipped = match site {
-            CorruptionSite::Memory => {
-                node.process_state != ProcessState::Down
-                    && self.program.flip_state(who.index(), bit)
-            }
+            CorruptionSite::Memory if node.process_state == ProcessState::Down => false,
+            CorruptionSite::Memory => self.program.flip_state(who.index(), bit),
             CorruptionSite::Disk => self.program.disk_mut(who.index()).flip_at(self.now, bit),
             CorruptionSite::Transit | CorruptionSite::Core => {
                 node.faults.flips.push(ActiveBitFlips { fault, applied, site, rate });
@@ -80,26 +81,26 @@ impl Kernel {
     }
 
     /// Flips bits in an outgoing message if the sender has a faulty CPU or corrupts messages in
-    /// transit. If a bit was flipped, returns the fault event responsible and whether a checksum
-    /// can detect the flip.
+    /// transit. Returns the last fault that flipped a bit.
     pub(crate) fn corrupt_message(
         &mut self,
         me: Address,
         handle: MessageHandle,
         identity: Identity,
-    ) -> Option<(EventId, bool)> {
-        let mut found = None;
+    ) -> Option<ActiveBitFlips> {
+        let mut flipped_by = None;
         for flips in &self.nodes[me.index()].faults.flips {
             let purpose = Purpose::Fault(flips.fault.0);
-            if !self.rng.hits(identity.child(9), purpose, flips.rate) {
+            if !self.rng.hits(identity.child(draws::FLIPS_BIT), purpose, flips.rate) {
                 continue;
             }
-            let bit = self.rng.number(identity.child(10), purpose, &(0..=u64::MAX - 1));
+            let bit =
+                self.rng.number(identity.child(draws::FLIPPED_BIT), purpose, &(0..=u64::MAX - 1));
             if self.program.flip(handle, bit) {
-                found = Some((flips.applied, flips.site == CorruptionSite::Transit));
+                flipped_by = Some(*flips);
             }
         }
-        found
+        flipped_by
     }
 
     /// Simulates a faulty CPU, which may flip a bit of the value in a read response. Returns the
@@ -111,19 +112,16 @@ impl Kernel {
         identity: Identity,
     ) -> (Outcome, Option<EventId>) {
         let Outcome::Read(Some(value)) = outcome else { return (outcome, None) };
-        let mut flips =
-            self.nodes[me.index()].faults.flips.iter().filter(|f| f.site == CorruptionSite::Core);
-        let hit = flips.find(|flips| {
-            self.rng.hits(identity.child(9), Purpose::Fault(flips.fault.0), flips.rate)
-        });
-        match hit {
-            Some(flips) => {
-                let purpose = Purpose::Fault(flips.fault.0);
-                let bit = self.rng.number(identity.child(10), purpose, &(0..=31));
-                (Outcome::Read(Some(value ^ 1 << bit)), Some(flips.applied))
+        for flips in &self.nodes[me.index()].faults.flips {
+            let purpose = Purpose::Fault(flips.fault.0);
+            if flips.site == CorruptionSite::Core
+                && self.rng.hits(identity.child(draws::FLIPS_BIT), purpose, flips.rate)
+            {
+                let bit = self.rng.number(identity.child(draws::FLIPPED_BIT), purpose, &(0..=31));
+                return (Outcome::Read(Some(value ^ (1 << bit))), Some(flips.applied));
             }
-            None => (outcome, None),
         }
+        (outcome, None)
     }
 
     /// Records that a receiver rejected a message because its checksum failed.
@@ -139,9 +137,9 @@ impl Kernel {
         self.emit(sink, Some(to), because, EventKind::Noted(note));
     }
 
-    /// Returns whether a node can start from its disk. If a checksum detects corruption, the node
-    /// stays down until the fault is healed.
-    pub(super) fn may_start(&mut self, who: Address, sink: &mut TraceSink) -> bool {
+    /// Reads a node's disk, and returns whether it can start from that. If a checksum detects
+    /// corruption, the node stays down until the fault is healed.
+    pub(super) fn check_disk_at_boot(&mut self, who: Address, sink: &mut TraceSink) -> bool {
         let node = &mut self.nodes[who.index()];
         if self.program.disk(who.index()).is_sound() {
             node.corrupted_by = None;
@@ -167,10 +165,10 @@ impl Kernel {
     pub(crate) fn scrub(&mut self, who: Address, sink: &mut TraceSink) {
         let node = &mut self.nodes[who.index()];
         let disk = self.program.disk_mut(who.index());
-        let Some((_, id)) = node.corrupted_by.filter(|_| self.safeguards.scrub && !disk.is_sound())
-        else {
+        let Some((_, id)) = node.corrupted_by else { return };
+        if !self.safeguards.scrub || disk.is_sound() {
             return;
-        };
+        }
         disk.repair();
         node.corrupted_by = None;
         let because = || Causes::from_slice(&[CausalParent::Of(id)]);
@@ -194,20 +192,25 @@ impl Kernel {
     pub(crate) fn set_safeguard(&mut self, switch: &str, on: bool) -> bool {
         match switch {
             CHECKSUM => self.safeguards.checksum = on,
-            SCRUB => {
-                self.safeguards.scrub = on;
-                for k in 0..self.nodes.len() {
-                    if on && self.nodes[k].corrupted_by.is_some() {
-                        let node = Address::Node(k as u16 + 1);
-                        self.queue.push(self.now + SCRUB_ROUND, PendingEvent::Scrub { node });
-                    }
-                }
-            }
+            SCRUB => self.switch_scrubber(on),
             FSYNC => self.safeguards.skips_fsync = !on,
             WATCHDOG => self.switch_watchdog(on),
             INBOX_FIRST => self.safeguards.timers_first = !on,
             _ => return false,
         }
         true
+    }
+
+    /// Turns the scrubber on or off. It also finds the corruption that is already on the disks.
+    fn switch_scrubber(&mut self, on: bool) {
+        self.safeguards.scrub = on;
+        if !on {
+            return;
+        }
+        for node in self.instance_addresses() {
+            if self.nodes[node.index()].corrupted_by.is_some() {
+                self.queue.push(self.now + SCRUB_ROUND, PendingEvent::Scrub { node });
+            }
+        }
     }
 }

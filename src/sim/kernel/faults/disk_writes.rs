@@ -46,15 +46,16 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) -> bool {
-        let mut holds = self.nodes[me.index()].faults.write_faults.iter();
-        let Some(active) = holds.find(|active| active.kind == DiskFault::Full).copied() else {
+        let mut write_faults = self.nodes[me.index()].faults.write_faults.iter();
+        let Some(active) = write_faults.find(|active| active.kind == DiskFault::Full).copied()
+        else {
             return false;
         };
         let because =
             || Causes::from_slice(&[CausalParent::Of(cause), CausalParent::Of(active.applied)]);
         let event = EventKind::Noted(ProtocolEvent::Other(NO_ROOM, [0, 0]));
         let id = self.emit(sink, Some(me), because, event);
-        self.crash_and_schedule_restart(me, (active.fault, id), sink);
+        self.crash_and_schedule_restart(me, active.fault, id, sink);
         true
     }
 
@@ -63,11 +64,12 @@ impl Kernel {
         &mut self,
         me: Address,
         confirmation: PendingEvent,
-        (write_id, saved): (WriteId, EventId),
+        write_id: WriteId,
+        saved: EventId,
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[me.index()];
-        let applied = node.faults.write_faults.last().map(|active| active.applied);
+        let applied = node.faults.latest_write_fault();
         let is_first = node.stalled_writes.is_empty();
         node.stalled_writes.push(confirmation);
         if is_first {
@@ -98,10 +100,10 @@ impl Kernel {
         if was_on || !self.program.follows(RULES_AFTER_0_7) {
             return;
         }
-        for k in 0..self.nodes.len() {
-            let last_write = self.nodes[k].last_write;
-            if self.nodes[k].last_synced < last_write {
-                self.set_watchdog(Address::Node(k as u16 + 1), last_write);
+        for instance in self.instance_addresses() {
+            let node = &self.nodes[instance.index()];
+            if node.last_synced < node.last_write {
+                self.set_watchdog(instance, node.last_write);
             }
         }
     }
@@ -125,9 +127,9 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &self.nodes[me.index()];
-        let waits = node.incarnation == incarnation && node.last_synced < write_id;
+        let is_waiting = node.incarnation == incarnation && node.last_synced < write_id;
         let Some(active) = node.faults.write_faults.last().copied() else { return };
-        if !self.safeguards.watchdog || !waits {
+        if !self.safeguards.watchdog || !is_waiting {
             return;
         }
         if node.process_state != ProcessState::Up {
@@ -140,11 +142,11 @@ impl Kernel {
         }
         self.count_event(Identity(mix(me.index() as u64)));
         self.record_containment(me, "disk watchdog", me, active.applied, sink);
-        let power = ActiveProcessFault {
+        let crash = ActiveProcessFault {
             fault: active.fault,
             applied: active.applied,
             state: ProcessState::Down,
         };
-        self.apply_process_fault(me, power, sink);
+        self.apply_process_fault(me, crash, sink);
     }
 }

@@ -9,27 +9,39 @@ use crate::sim::client::Outcome;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::HostEvent;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
+use crate::sim::kernel::{HandledEvent, draws};
 use crate::sim::model::node_runtime_state::ProcessState;
 use crate::sim::protocol::service_events::{Exit, Rejection};
 use crate::sim::rng::{Identity, Purpose, mix};
 use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, TraceSink};
 
 impl Kernel {
+    /// Responds to a request with an error, if an active fault of its receiver hits it. Returns
+    /// whether it did.
+    pub(crate) fn respond_with_error(
+        &mut self,
+        request: &Envelope,
+        delivered: EventId,
+        sink: &mut TraceSink,
+    ) -> bool {
+        let Some(applied) = self.error_fault(request) else { return false };
+        let Some(response) = self.rejection_response(request, Rejection::Error) else {
+            return false;
+        };
+        self.respond(request, response, &[delivered, applied], sink);
+        true
+    }
+
     /// If an active fault makes the receiver respond to this request with an error, returns the
     /// trace event that applied that fault.
-    pub(crate) fn error_fault(&self, envelope: &Envelope) -> Option<EventId> {
-        let holds = &self.nodes[envelope.to.index()].faults;
+    fn error_fault(&self, envelope: &Envelope) -> Option<EventId> {
         let hits = |active: &&ActiveRejection| {
-            let purpose = Purpose::Fault(active.fault.0);
+            let key = envelope.identity.child(draws::RESPONDS_WITH_ERROR);
             active.kind == Rejection::Error
-                && self.rng.hits(envelope.identity.child(9), purpose, active.rate)
+                && self.rng.hits(key, Purpose::Fault(active.fault.0), active.rate)
         };
-        holds
-            .rejections
-            .iter()
-            .find(hits)
-            .filter(|_| self.is_request(envelope))
-            .map(|it| it.applied)
+        let active = self.nodes[envelope.to.index()].faults.rejections.iter().find(hits)?;
+        self.is_request(envelope).then_some(active.applied)
     }
 
     /// Returns whether a message is a request, either from a client or from one service to another.
@@ -44,15 +56,18 @@ impl Kernel {
     /// For a node that is down, returns whether its host is still up and so refuses connections.
     /// Returns `false` if any active fault has taken the whole machine down.
     fn refuses_connections(&self, who: Address) -> bool {
-        let holds = &self.nodes[who.index()].faults;
-        let refuses = |down: &ActiveProcessFault| {
-            holds
-                .rejections
-                .iter()
-                .any(|it| it.fault == down.fault && it.kind == Rejection::Refused)
+        let faults = &self.nodes[who.index()].faults;
+        if faults.rejections.is_empty() {
+            return false;
+        }
+        let spares_host = |crash: &ActiveProcessFault| {
+            let mut rejections = faults.rejections.iter();
+            rejections
+                .any(|active| active.fault == crash.fault && active.kind == Rejection::Refused)
         };
-        !holds.rejections.is_empty()
-            && holds.process_faults.iter().filter(|it| it.state == ProcessState::Down).all(refuses)
+        let mut crashes =
+            faults.process_faults.iter().filter(|active| active.state == ProcessState::Down);
+        crashes.all(spares_host)
     }
 
     /// Drops a message addressed to a node that is down. If only the process was killed and its
@@ -60,13 +75,15 @@ impl Kernel {
     pub(crate) fn drop_at_down_node(
         &mut self,
         envelope: &Envelope,
-        stop: Option<EventId>,
+        crashed_by: Option<EventId>,
         sink: &mut TraceSink,
     ) {
-        let refuses = self.refuses_connections(envelope.to);
-        let response =
-            refuses.then(|| self.rejection_response(envelope, Rejection::Refused)).flatten();
-        let dropped = self.drop_at_receiver(envelope, DropReason::Down, stop, sink);
+        let response = if self.refuses_connections(envelope.to) {
+            self.rejection_response(envelope, Rejection::Refused)
+        } else {
+            None
+        };
+        let dropped = self.drop_at_receiver(envelope, DropReason::Down, crashed_by, sink);
         if let Some(response) = response {
             self.respond(envelope, response, &[dropped], sink);
         }
@@ -99,7 +116,8 @@ impl Kernel {
         because: &[EventId],
         sink: &mut TraceSink,
     ) {
-        let envelope = Envelope::new(request.to, request.from, response, request.identity.child(0));
+        let identity = request.identity.child(draws::RESPONSE);
+        let envelope = Envelope::new(request.to, request.from, response, identity);
         let because = || because.iter().copied().map(CausalParent::Of).collect::<Causes>();
         self.transmit(envelope, &because, sink);
     }
@@ -109,11 +127,12 @@ impl Kernel {
     pub(super) fn supervise(
         &mut self,
         who: Address,
-        change: (ProcessState, ProcessState),
+        before: ProcessState,
+        after: ProcessState,
         event: EventId,
         sink: &mut TraceSink,
     ) {
-        match change {
+        match (before, after) {
             (ProcessState::Up | ProcessState::Paused, ProcessState::Down)
                 if self.refuses_connections(who) =>
             {
@@ -131,7 +150,13 @@ impl Kernel {
 
     fn reset_connections(&mut self, who: Address, why: Exit, cause: EventId, sink: &mut TraceSink) {
         let identity = Identity(mix(self.now.0)).child(who.index() as u64);
-        self.step_node(who, &HostEvent::Exit(why), (cause, identity), None, sink);
+        self.step_node(
+            who,
+            &HostEvent::Exit(why),
+            HandledEvent { record: cause, identity },
+            None,
+            sink,
+        );
         let unread = self.nodes[who.index()].inbox.iter().filter_map(|pending| match pending {
             PendingEvent::Deliver(envelope) => Some(envelope.clone()),
             _ => None,
@@ -147,14 +172,17 @@ impl Kernel {
     /// the hang began. Does nothing if that hang has already ended.
     pub(crate) fn kill_hung(&mut self, who: Address, since: EventId, sink: &mut TraceSink) {
         let node = &self.nodes[who.index()];
-        let still_hangs = node.process_state == ProcessState::Paused
-            && node.impaired_since.is_some_and(|(_, id)| id == since);
-        let Some(active) = node.faults.process_faults.first().copied().filter(|_| still_hangs)
-        else {
+        let still_hangs =
+            node.process_state == ProcessState::Paused && node.impaired_by() == Some(since);
+        if !still_hangs {
             return;
-        };
+        }
+        let Some(active) = node.faults.process_faults.first().copied() else { return };
+
         self.count_event(active.fault.into());
         self.reset_connections(who, Exit::Hung, since, sink);
+
+        // Take the process down, and at once up again.
         let down = ActiveProcessFault { state: ProcessState::Down, ..active };
         self.nodes[who.index()].faults.process_faults = vec![down];
         self.update_process_state(who, since, sink);

@@ -26,20 +26,20 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         for who in clients.iter().copied().filter(|who| !who.is_node()) {
-            let Some(caller) = self.client_hosts.get_mut(who.index()) else { continue };
-            caller.surges.push(surge);
+            let Some(host) = self.client_hosts.get_mut(who.index()) else { continue };
+            host.surges.push(surge);
             self.update_surge_factor(who, surge.fault, surge.applied, sink);
         }
     }
 
     /// Removes the extra load of a healed fault.
     pub(super) fn heal_surge(&mut self, fault: FaultId, healed: EventId, sink: &mut TraceSink) {
-        for k in 0..self.client_hosts.len() {
-            let surges = &mut self.client_hosts[k].surges;
-            let before = surges.len();
+        for index in 0..self.client_hosts.len() {
+            let surges = &mut self.client_hosts[index].surges;
+            let count_before = surges.len();
             surges.retain(|surge| surge.fault != fault);
-            if surges.len() < before {
-                self.update_surge_factor(Address::Client(k as u16 + 1), fault, healed, sink);
+            if surges.len() < count_before {
+                self.update_surge_factor(Address::Client(index as u16 + 1), fault, healed, sink);
             }
         }
     }
@@ -51,12 +51,12 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) {
-        let caller = &mut self.client_hosts[who.index()];
-        let more = caller.surges.iter().map(|surge| surge.factor.saturating_sub(1));
-        let factor = more.fold(1_u32, u32::saturating_add);
+        let host = &mut self.client_hosts[who.index()];
+        let extra_loads = host.surges.iter().map(|surge| surge.factor.saturating_sub(1));
+        let factor = extra_loads.fold(1_u32, u32::saturating_add);
         let identity = surge_identity(fault, who).child(u64::from(factor));
         self.client_outbox.reset(self.now, identity);
-        caller.client.surge(factor, &mut self.client_outbox);
+        host.client.surge(factor, &mut self.client_outbox);
         self.apply_client_effects(who, cause, identity, sink);
     }
 
@@ -65,15 +65,16 @@ impl Kernel {
         &mut self,
         clients: &[Address],
         calls: u32,
-        (fault, applied): (FaultId, EventId),
+        fault: FaultId,
+        applied: EventId,
         sink: &mut TraceSink,
     ) {
         let senders = clients.iter().copied().filter(|who| !who.is_node());
         let senders: Vec<Address> =
             senders.filter(|who| who.index() < self.client_hosts.len()).collect();
-        let among = senders.len() as u32;
-        for (k, who) in (0..).zip(senders) {
-            let share = calls / among + u32::from(k < calls % among);
+        let sender_count = senders.len() as u32;
+        for (position, who) in (0..).zip(senders) {
+            let share = calls / sender_count + u32::from(position < calls % sender_count);
             let identity = surge_identity(fault, who);
             self.client_outbox.reset(self.now, identity);
             self.client_hosts[who.index()].client.burst(share, &mut self.client_outbox);

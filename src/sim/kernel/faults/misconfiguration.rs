@@ -70,7 +70,7 @@ pub const STAGED_ROLLOUT: &str = "staged_rollout";
 const MESSAGES_MIN: u64 = 10;
 /// Minimum number of requests that a changed node must have received before a staged rollout judges
 /// its success rate.
-const CALLS_MIN: u64 = 5;
+const REQUESTS_MIN: u64 = 5;
 
 impl Kernel {
     /// Returns the timer duration `wait`, scaled by any misconfiguration of the node.
@@ -103,8 +103,7 @@ impl Kernel {
         else {
             return false;
         };
-        let ActiveMisconfig { fault, applied, .. } = active;
-        self.crash_and_schedule_restart(me, (fault, applied), sink);
+        self.crash_and_schedule_restart(me, active.fault, active.applied, sink);
         true
     }
 
@@ -112,7 +111,8 @@ impl Kernel {
     pub(super) fn crash_and_schedule_restart(
         &mut self,
         me: Address,
-        (fault, applied): (FaultId, EventId),
+        fault: FaultId,
+        applied: EventId,
         sink: &mut TraceSink,
     ) {
         self.apply_process_fault(
@@ -159,8 +159,9 @@ impl Kernel {
     /// Counts a request as served by node `me`, unless `outcome` is a rejection or a redirect that
     /// names no node.
     pub(crate) fn count_response(&mut self, me: Address, outcome: Outcome) {
-        let good = !matches!(outcome, Outcome::Redirect(None) | Outcome::Refused | Outcome::Busy);
-        self.nodes[me.index()].counters.served += u64::from(good);
+        let is_served =
+            !matches!(outcome, Outcome::Redirect(None) | Outcome::Refused | Outcome::Busy);
+        self.nodes[me.index()].counters.served += u64::from(is_served);
     }
 
     /// If the fault is a staged rollout, records the current state of the nodes that it has just
@@ -171,20 +172,19 @@ impl Kernel {
         primitive: &FaultPrimitive,
         applied: EventId,
     ) {
-        let Some(injected) = self.faults.get_mut(&fault).filter(|f| f.bake_time.is_some()) else {
+        let Some(rollout) = self.faults.get_mut(&fault) else { return };
+        if rollout.bake_time.is_none() {
             return;
-        };
-        for address in
-            primitive.groups().0.members().iter().copied().filter(|address| address.is_node())
-        {
+        }
+        let (targets, _) = primitive.groups();
+        for address in targets.members().iter().copied().filter(|target| target.is_node()) {
             let Some(node) = self.nodes.get(address.index()) else { continue };
-            if injected.changed.iter().all(|changed| changed.address != address) {
-                let (incarnation, baseline_counters) = (node.incarnation, node.counters);
-                injected.changed.push(ChangedNode {
+            if rollout.changed.iter().all(|changed| changed.address != address) {
+                rollout.changed.push(ChangedNode {
                     address,
                     applied,
-                    incarnation,
-                    baseline_counters,
+                    incarnation: node.incarnation,
+                    baseline_counters: node.counters,
                 });
             }
         }
@@ -226,16 +226,21 @@ impl Kernel {
         }
     }
 
-    fn is_unhealthy(&self, since: &ChangedNode) -> bool {
-        let node = &self.nodes[since.address.index()];
-        if node.process_state != ProcessState::Up || node.incarnation != since.incarnation {
+    fn is_unhealthy(&self, changed: &ChangedNode) -> bool {
+        let node = &self.nodes[changed.address.index()];
+        if node.process_state != ProcessState::Up || node.incarnation != changed.incarnation {
             return true;
         }
-        let (now, then) = (node.counters, since.baseline_counters);
-        let (received, lost) = (now.received - then.received, now.lost - then.lost);
-        let (calls, answered) = (now.requests - then.requests, now.served - then.served);
-        (received + lost >= MESSAGES_MIN && lost > received)
-            || (calls >= CALLS_MIN && answered * 2 < calls)
+
+        let baseline = changed.baseline_counters;
+        let received = node.counters.received - baseline.received;
+        let lost = node.counters.lost - baseline.lost;
+        let requests = node.counters.requests - baseline.requests;
+        let served = node.counters.served - baseline.served;
+
+        let loses_most_messages = received + lost >= MESSAGES_MIN && lost > received;
+        let fails_most_requests = requests >= REQUESTS_MIN && served * 2 < requests;
+        loses_most_messages || fails_most_requests
     }
 
     /// Returns the fault events that misconfigured a node's timers.

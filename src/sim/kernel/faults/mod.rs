@@ -36,34 +36,31 @@ use crate::sim::{CrashDurability, Span};
 impl Kernel {
     pub(super) fn inject(&mut self, fault: FaultId, plan: &Plan, sink: &mut TraceSink) {
         let injected = self.emit(sink, None, Causes::new, EventKind::Injected(fault));
-        let follow_ups = plan.then.clone();
-        let duration = plan.holds_for;
-        let bake_time = plan.guard;
-        let changed = Vec::new();
-        self.faults.insert(
-            fault,
-            InjectedFault { record: injected, duration, follow_ups, bake_time, changed },
-        );
-        match plan.after {
-            Some(remaining) => {
-                self.awaiting_trigger.push(AwaitingTrigger {
-                    fault,
-                    injected,
-                    remaining,
-                    plan: plan.clone(),
-                });
-            }
-            None => self.begin_fault((fault, injected), plan, sink),
+        let state = InjectedFault {
+            record: injected,
+            duration: plan.holds_for,
+            follow_ups: plan.then.clone(),
+            bake_time: plan.guard,
+            changed: Vec::new(),
+        };
+        self.faults.insert(fault, state);
+
+        if let Some(remaining) = plan.after {
+            let plan = plan.clone();
+            self.awaiting_trigger.push(AwaitingTrigger { fault, injected, remaining, plan });
+        } else {
+            self.begin_fault(fault, injected, plan, sink);
         }
-        if let Some(after) = plan.heal_after {
-            self.queue.push(self.now + after, PendingEvent::Heal { fault });
+        if let Some(delay) = plan.heal_after {
+            self.queue.push(self.now + delay, PendingEvent::Heal { fault });
         }
     }
 
     /// Applies a fault's immediate primitives and schedules the others.
     pub(crate) fn begin_fault(
         &mut self,
-        (fault, injected): (FaultId, EventId),
+        fault: FaultId,
+        injected: EventId,
         plan: &Plan,
         sink: &mut TraceSink,
     ) {
@@ -85,14 +82,13 @@ impl Kernel {
                 }
             }
         }
-        if let Some(watched) = plan.guard {
-            let after = plan.steps.iter().filter_map(|(condition, _)| match condition {
+        if let Some(bake_time) = plan.guard {
+            let delays = plan.steps.iter().filter_map(|(condition, _)| match condition {
                 StartCondition::After(span) => Some(*span),
                 StartCondition::OnLeader => None,
             });
-            let last = after.max().unwrap_or_default();
-            self.queue
-                .push(self.now + last + watched, PendingEvent::CheckRollout { fault, injected });
+            let check_at = self.now + delays.max().unwrap_or_default() + bake_time;
+            self.queue.push(check_at, PendingEvent::CheckRollout { fault, injected });
         }
     }
 
@@ -121,30 +117,37 @@ impl Kernel {
         let applied = self.emit(sink, None, because, what);
         self.activate(fault, applied, &primitive, sink);
         self.record_baseline(fault, &primitive, applied);
-        let Some(held) = self.faults.get_mut(&fault) else { return };
-        let (holds_for, then) = (held.duration.take(), std::mem::take(&mut held.follow_ups));
+
+        // The fault's duration and its later stages count from its first primitive.
+        let Some(state) = self.faults.get_mut(&fault) else { return };
+        let duration = state.duration.take();
+        let follow_ups = std::mem::take(&mut state.follow_ups);
         // A wipe without downtime is meant for a node that has crashed already.
-        if let (Some(Span::ZERO), FaultPrimitive::Disk { node, mood: CrashDurability::Wiped }) =
-            (holds_for, &*primitive)
+        if duration == Some(Span::ZERO)
+            && let FaultPrimitive::Disk { node, mood: CrashDurability::Wiped } = &*primitive
         {
-            for who in node.members().iter().filter(|who| who.is_node()) {
-                if self
-                    .nodes
-                    .get(who.index())
-                    .is_some_and(|it| it.process_state == ProcessState::Down)
-                {
-                    self.crash(*who, applied, sink);
-                }
+            self.wipe_crashed_nodes(node.members(), applied, sink);
+        }
+        if let Some(duration) = duration {
+            self.queue.push(self.now + duration, PendingEvent::Heal { fault });
+        }
+        for (delay, mut follow_up) in follow_ups {
+            let (first_targets, _) = primitive.groups();
+            let (targets, _) = follow_up.groups_mut();
+            *targets = first_targets.clone();
+            let event =
+                PendingEvent::ApplyPrimitive { fault, injected, primitive: Arc::new(follow_up) };
+            self.queue.push(self.now + delay, event);
+        }
+    }
+
+    fn wipe_crashed_nodes(&mut self, targets: &[Address], applied: EventId, sink: &mut TraceSink) {
+        for who in targets.iter().filter(|who| who.is_node()) {
+            if let Some(node) = self.nodes.get(who.index())
+                && node.process_state == ProcessState::Down
+            {
+                self.crash(*who, applied, sink);
             }
-        }
-        if let Some(span) = holds_for {
-            self.queue.push(self.now + span, PendingEvent::Heal { fault });
-        }
-        for (span, mut next) in then {
-            *next.groups_mut().0 = primitive.groups().0.clone();
-            let primitive = Arc::new(next);
-            self.queue
-                .push(self.now + span, PendingEvent::ApplyPrimitive { fault, injected, primitive });
         }
     }
 
@@ -176,16 +179,16 @@ impl Kernel {
                 self.apply_surge(client.members(), active, sink);
             }
             FaultPrimitive::Burst { client, calls } => {
-                self.send_burst(client.members(), *calls, (fault, applied), sink);
+                self.send_burst(client.members(), *calls, fault, applied, sink);
             }
             FaultPrimitive::Lie { node, lie } => {
                 for who in node.members() {
-                    self.apply_byzantine_fault(*who, node.members(), (fault, applied), lie);
+                    self.apply_byzantine_fault(*who, node.members(), fault, applied, lie);
                 }
             }
             FaultPrimitive::Corrupt { node, spot, rate } => {
                 for who in node.members().iter().filter(|who| who.is_node()) {
-                    self.apply_corruption(*who, (fault, applied), (*spot, *rate), sink);
+                    self.apply_corruption(*who, fault, applied, *spot, *rate, sink);
                 }
             }
             FaultPrimitive::Omit { node, .. }
@@ -202,7 +205,7 @@ impl Kernel {
                 let instances = node.members().iter().flat_map(|who| self.instances_of(*who));
                 for who in instances.filter(|who| who.is_node()).collect::<Vec<_>>() {
                     if let Some(node) = self.nodes.get_mut(who.index()) {
-                        node.activate((fault, applied), primitive, now);
+                        node.activate(fault, applied, primitive, now);
                         self.apply_switch_overrides(who);
                     }
                 }
@@ -212,9 +215,8 @@ impl Kernel {
     }
 
     pub(crate) fn refresh_impaired(&mut self) {
-        let nodes = self.nodes.iter().take(self.node_count).enumerate();
-        let stopped = nodes.filter(|(_, node)| node.impaired_since.is_some());
-        self.impaired_nodes = stopped.map(|(k, _)| k as u16).collect();
+        let is_impaired = |node: &Address| self.nodes[node.index()].impaired_since.is_some();
+        self.impaired_nodes = self.node_addresses().filter(is_impaired).collect();
     }
 
     /// Heals a fault by removing all its active effects.
@@ -230,29 +232,38 @@ impl Kernel {
         self.awaiting_trigger.retain(|awaited| awaited.fault != fault);
         self.heal_byzantine_fault(fault, healed, sink);
         self.heal_corruption(fault);
-        for k in 0..self.nodes.len() {
-            let (now, base) = (self.now, self.disk.mood);
-            let node = &mut self.nodes[k];
-            node.faults.remove_fault(fault);
-            node.update_drift(now);
-            let who = Address::Node(k as u16 + 1);
-            if node.faults.process_faults.iter().any(|active| active.fault == fault) {
-                node.faults.process_faults.retain(|active| active.fault != fault);
-                self.update_process_state(who, healed, sink);
-            }
-            // If the fault changes which writes survive a crash, undo that change last. The code
-            // above may restart the node, which must boot from the disk as the fault left it.
-            let node = &mut self.nodes[k];
-            node.faults.durability_faults.retain(|active| active.fault != fault);
-            node.durability =
-                node.faults.worst_durability().map_or(base, |active| active.durability);
-            if node.process_state == ProcessState::Up && node.faults.has_no_slowdown() {
-                node.impaired_since = node.degradations.oldest();
-            }
-            self.complete_stalled_writes(who);
-            self.apply_switch_overrides(who);
+        for instance in self.instance_addresses() {
+            self.heal_on_node(instance, fault, healed, sink);
         }
         self.refresh_impaired();
+    }
+
+    fn heal_on_node(
+        &mut self,
+        who: Address,
+        fault: FaultId,
+        healed: EventId,
+        sink: &mut TraceSink,
+    ) {
+        let node = &mut self.nodes[who.index()];
+        node.faults.remove_fault(fault);
+        node.update_drift(self.now);
+        if node.faults.process_faults.iter().any(|active| active.fault == fault) {
+            node.faults.process_faults.retain(|active| active.fault != fault);
+            self.update_process_state(who, healed, sink);
+        }
+
+        // If the fault changes which writes survive a crash, undo that change last. The code
+        // above may restart the node, which must boot from the disk as the fault left it.
+        let node = &mut self.nodes[who.index()];
+        node.faults.durability_faults.retain(|active| active.fault != fault);
+        node.durability =
+            node.faults.worst_durability().map_or(self.disk.mood, |active| active.durability);
+        if node.process_state == ProcessState::Up && node.faults.has_no_slowdown() {
+            node.impaired_since = node.degradations.oldest();
+        }
+        self.complete_stalled_writes(who);
+        self.apply_switch_overrides(who);
     }
 
     pub(super) fn apply_process_fault(
@@ -261,7 +272,10 @@ impl Kernel {
         active: ActiveProcessFault,
         sink: &mut TraceSink,
     ) {
-        let Some(node) = self.nodes.get_mut(who.index()).filter(|_| who.is_node()) else { return };
+        if !who.is_node() {
+            return;
+        }
+        let Some(node) = self.nodes.get_mut(who.index()) else { return };
         node.faults.process_faults.retain(|old| old.fault != active.fault);
         if active.state != ProcessState::Up {
             node.faults.process_faults.push(active);
@@ -286,10 +300,10 @@ impl Kernel {
         let causes = || Causes::from_slice(&[CausalParent::Of(because)]);
         let id = self.emit(sink, Some(who), causes, EventKind::Life(after));
         if self.is_service_graph {
-            self.supervise(who, (before, after), id, sink);
+            self.supervise(who, before, after, id, sink);
         }
         let node = &mut self.nodes[who.index()];
-        let stop = node.impaired_since.map(|(_, id)| id);
+        let stopped_by = node.impaired_by();
         node.process_state = after;
         node.impaired_since = if after == ProcessState::Up {
             node.degradations.oldest()
@@ -300,60 +314,77 @@ impl Kernel {
             self.crash(who, id, sink);
         }
         if before == ProcessState::Down {
-            if !self.may_start(who, sink) {
-                return self.update_process_state(who, id, sink);
-            }
-            let node = &mut self.nodes[who.index()];
-            node.incarnation += 1;
-            let mut causes = Causes::from_slice(&[CausalParent::Of(id)]);
-            causes
-                .extend(node.lost_writes.take().or(node.state_corrupted_by).map(CausalParent::Of));
-            self.start_node(who, causes, sink);
-            self.count_trigger(TriggerEvent::Returns);
+            self.reboot(who, id, sink);
         } else if before == ProcessState::Paused && after == ProcessState::Up {
-            self.requeue_inbox(who, stop);
+            self.requeue_inbox(who, stopped_by);
         }
+    }
+
+    /// Starts a node after a crash. It goes down again if it finds its disk corrupted.
+    fn reboot(&mut self, who: Address, restarted: EventId, sink: &mut TraceSink) {
+        let can_boot = self.check_disk_at_boot(who, sink);
+        if !can_boot {
+            return self.update_process_state(who, restarted, sink);
+        }
+        let node = &mut self.nodes[who.index()];
+        node.incarnation += 1;
+        let damaged_by = node.lost_writes.take().or(node.state_corrupted_by);
+        let mut causes = Causes::from_slice(&[CausalParent::Of(restarted)]);
+        causes.extend(damaged_by.map(CausalParent::Of));
+        self.start_node(who, causes, sink);
+        self.count_trigger(TriggerEvent::Returns);
     }
 
     /// Discards a node's volatile state, and the writes that its disk's durability mode loses in a
     /// crash.
-    fn crash(&mut self, who: Address, process_state: EventId, sink: &mut TraceSink) {
-        let node = &mut self.nodes[who.index()];
+    fn crash(&mut self, who: Address, crashed: EventId, sink: &mut TraceSink) {
         self.program.disarm_all(who.index());
+        let node = &mut self.nodes[who.index()];
         node.stalled_writes.clear();
-        node.faults
-            .content_faults
-            .iter_mut()
-            .for_each(|active| active.cache = GrayReadState::default());
+        for active in &mut node.faults.content_faults {
+            active.cache = GrayReadState::default();
+        }
         node.missed_messages.clear();
         node.degradations = Degradations::default();
         node.incarnation += 1;
-        let gone = self.program.disk_mut(who.index()).crash_in(node.durability, self.now);
-        (node.last_write, node.last_synced, node.sync_due) = (WriteId(0), WriteId(0), self.now);
-        node.last_delayed_write = WriteId(0);
-        let (unsent, unread) =
-            (std::mem::take(&mut node.held_messages), std::mem::take(&mut node.inbox));
-        let lines = std::mem::take(&mut node.workers);
-        let primitive =
-            node.faults.worst_durability().map(|active| CausalParent::Of(active.applied));
-        if gone > 0 {
-            let mut causes = Causes::from_slice(&[CausalParent::Of(process_state)]);
-            causes.extend(primitive);
-            let id = self.emit(sink, Some(who), || causes, EventKind::Forgot { writes: gone });
-            self.nodes[who.index()].lost_writes = Some(id);
-        }
+        let unsent = std::mem::take(&mut node.held_messages);
+        let inbox = std::mem::take(&mut node.inbox);
+        let workers = std::mem::take(&mut node.workers);
+
+        self.crash_disk(who, crashed, sink);
+
         for HeldMessage { envelope, .. } in unsent {
-            self.record_missed_message(envelope.to, process_state, who);
+            self.record_missed_message(envelope.to, crashed, who);
             self.discard_payload(envelope.payload);
         }
-        for pending in unread.iter().chain(lines.iter().flat_map(Worker::iter)) {
+        for pending in inbox.iter().chain(workers.iter().flat_map(Worker::iter)) {
             self.discard(pending);
         }
     }
 
+    /// Drops the writes that do not survive a crash, and records their loss.
+    fn crash_disk(&mut self, who: Address, crashed: EventId, sink: &mut TraceSink) {
+        let node = &mut self.nodes[who.index()];
+        let lost_writes = self.program.disk_mut(who.index()).crash_in(node.durability, self.now);
+        node.last_write = WriteId(0);
+        node.last_synced = WriteId(0);
+        node.last_delayed_write = WriteId(0);
+        node.sync_due = self.now;
+        if lost_writes == 0 {
+            return;
+        }
+
+        let mut causes = Causes::from_slice(&[CausalParent::Of(crashed)]);
+        if let Some(disk_fault) = node.faults.worst_durability() {
+            causes.push(CausalParent::Of(disk_fault.applied));
+        }
+        let loss = self.emit(sink, Some(who), || causes, EventKind::Forgot { writes: lost_writes });
+        self.nodes[who.index()].lost_writes = Some(loss);
+    }
+
     /// Requeues the events that arrived while a node was paused, in arrival order. If the
     /// `timers_first` setting is on, expired timers go before messages.
-    fn requeue_inbox(&mut self, who: Address, stop: Option<EventId>) {
+    fn requeue_inbox(&mut self, who: Address, paused_by: Option<EventId>) {
         let timers_first = self.safeguards.timers_first;
         let node = &mut self.nodes[who.index()];
         let mut inbox = std::mem::take(&mut node.inbox);
@@ -368,7 +399,8 @@ impl Kernel {
                     self.program.release_timer_key(timer);
                     continue;
                 };
-                (armed.scheduled_for, armed.delayed_by) = (self.now, stop);
+                armed.scheduled_for = self.now;
+                armed.delayed_by = paused_by;
             }
             self.queue.push(self.now, pending);
         }
@@ -376,19 +408,20 @@ impl Kernel {
     }
 
     pub(crate) fn set_switch(&mut self, switch: &'static str, on: bool, sink: &mut TraceSink) {
-        let mut exists = self.program.set(switch, on)
-            | self.set_safeguard(switch, on)
-            | self.queueing.set(switch, on)
-            | self.set_rollout_checks(switch, on);
+        // Several parts may have a switch of one name, so each is asked.
+        let mut exists = self.program.set(switch, on);
+        exists |= self.set_safeguard(switch, on);
+        exists |= self.queueing.set(switch, on);
+        exists |= self.set_rollout_checks(switch, on);
         if self.rules.contains(&switch) {
             self.program.set_rule(switch, on);
             exists = true;
         }
-        for k in 0..self.nodes.len() {
-            self.apply_switch_overrides(Address::Node(k as u16 + 1));
+        for instance in self.instance_addresses() {
+            self.apply_switch_overrides(instance);
         }
-        for caller in &mut self.client_hosts {
-            exists |= caller.client.set(switch, on);
+        for host in &mut self.client_hosts {
+            exists |= host.client.set(switch, on);
         }
         if exists {
             self.emit(sink, None, Causes::new, EventKind::Switched { switch, on });
@@ -399,8 +432,8 @@ impl Kernel {
     /// Returns `None` if a selector needs a leader and there is none.
     fn resolve_primitive(&self, primitive: &FaultPrimitive) -> Option<FaultPrimitive> {
         let mut primitive = primitive.clone();
-        let (one, two) = primitive.groups_mut();
-        for target in std::iter::once(one).chain(two) {
+        let (first, second) = primitive.groups_mut();
+        for target in std::iter::once(first).chain(second) {
             *target = NodeSelector::Only(self.resolve_selector(target)?);
         }
         if let FaultPrimitive::Lie { node, lie } = &mut primitive {
@@ -412,48 +445,47 @@ impl Kernel {
     /// Returns a copy of `lie` in which each selector of deceived peers, such as "half of the other
     /// nodes", is resolved to concrete addresses.
     fn resolve_byzantine(&self, lie: &Lie, byzantine_nodes: &[Address]) -> Option<Lie> {
-        let name = |target: &NodeSelector| match target {
+        let resolve = |target: &NodeSelector| match target {
             NodeSelector::OtherHalf => {
-                let nodes = (1..=self.node_count as u16).map(Address::Node);
                 let others: Vec<Address> =
-                    nodes.filter(|who| !byzantine_nodes.contains(who)).collect();
+                    self.node_addresses().filter(|who| !byzantine_nodes.contains(who)).collect();
                 Some(NodeSelector::Only(others[others.len() - others.len() / 2..].to_vec()))
             }
             other => self.resolve_selector(other).map(NodeSelector::Only),
         };
         Some(match lie {
             Lie::Tell { says, to: None } => Lie::Tell { says: *says, to: None },
-            Lie::Tell { says, to: Some(to) } => Lie::Tell { says: *says, to: Some(name(to)?) },
-            Lie::Equivocate { second } => Lie::Equivocate { second: name(second)? },
-            Lie::Withhold { from } => Lie::Withhold { from: name(from)? },
+            Lie::Tell { says, to: Some(to) } => Lie::Tell { says: *says, to: Some(resolve(to)?) },
+            Lie::Equivocate { second } => Lie::Equivocate { second: resolve(second)? },
+            Lie::Withhold { from } => Lie::Withhold { from: resolve(from)? },
             Lie::Replay { rate } => Lie::Replay { rate: *rate },
         })
     }
 
     fn resolve_selector(&self, target: &NodeSelector) -> Option<Vec<Address>> {
-        let nodes = 1..=self.node_count as u16;
+        let nodes = self.node_addresses();
         Some(match target {
             NodeSelector::OtherHalf => Vec::new(),
             NodeSelector::Only(these) => these.clone(),
             NodeSelector::Leader => vec![self.leader()?],
             NodeSelector::NotLeader => {
                 let leader = self.leader()?;
-                nodes.map(Address::Node).filter(|who| *who != leader).collect()
+                nodes.filter(|who| *who != leader).collect()
             }
             NodeSelector::BeyondBridge => {
                 let leader = self.leader()?;
-                nodes.map(Address::Node).filter(|who| *who != leader).skip(1).collect()
+                nodes.filter(|who| *who != leader).skip(1).collect()
             }
             NodeSelector::Chosen(choice) => self.resolve_choice(*choice)?,
             NodeSelector::Unchosen(choice) => {
                 let chosen = self.resolve_choice(*choice)?;
-                nodes.map(Address::Node).filter(|who| !chosen.contains(who)).collect()
+                nodes.filter(|who| !chosen.contains(who)).collect()
             }
-            NodeSelector::Nodes => nodes.map(Address::Node).collect(),
+            NodeSelector::Nodes => nodes.collect(),
             NodeSelector::Domain(domain, of) => self.resolve_domain(*domain, of)?,
             NodeSelector::Outside(domain, of) => {
                 let inside = self.resolve_domain(*domain, of)?;
-                nodes.map(Address::Node).filter(|who| !inside.contains(who)).collect()
+                nodes.filter(|who| !inside.contains(who)).collect()
             }
             NodeSelector::Clients => (1..=self.client_count).map(Address::Client).collect(),
         })
@@ -470,11 +502,11 @@ impl Kernel {
 
     /// Returns the leader with the highest epoch among the nodes that are not down.
     pub(crate) fn leader(&self) -> Option<Address> {
-        let alive = self.nodes.iter().take(self.node_count).enumerate();
-        let alive = alive.filter(|(_, node)| node.process_state != ProcessState::Down);
-        let statuses = alive.map(|(k, _)| (self.program.status(k), k));
-        let leaders = statuses.filter(|(status, _)| status.role.leads());
-        let newest = leaders.max_by_key(|(status, k)| (status.epoch, std::cmp::Reverse(*k)));
-        newest.map(|(_, k)| Address::Node(k as u16 + 1))
+        let is_alive =
+            |node: &Address| self.nodes[node.index()].process_state != ProcessState::Down;
+        let status = |node: &Address| self.program.status(node.index());
+        let leaders =
+            self.node_addresses().filter(|node| is_alive(node) && status(node).role.leads());
+        leaders.max_by_key(|node| (status(node).epoch, std::cmp::Reverse(node.index())))
     }
 }

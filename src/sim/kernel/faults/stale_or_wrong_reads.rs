@@ -38,8 +38,9 @@ pub(crate) struct GrayReadState {
 /// keys are evenly spaced: 1, 3, 5 and so on for a fraction of one half.
 pub fn strikes(keys: Rate, key: u64) -> bool {
     let all = u64::from(Rate::ALWAYS.as_ppm());
-    let share = |key: u64| (key * u64::from(keys.as_ppm())).div_ceil(all);
-    keys == Rate::ALWAYS || (key < CHECKED_KEYS && share(key) > share(key.saturating_sub(1)))
+    let affected_up_to = |key: u64| (key * u64::from(keys.as_ppm())).div_ceil(all);
+    keys == Rate::ALWAYS
+        || (key < CHECKED_KEYS && affected_up_to(key) > affected_up_to(key.saturating_sub(1)))
 }
 
 impl ActiveContentFault {
@@ -76,11 +77,13 @@ impl Kernel {
         outcome: Outcome,
     ) -> (Outcome, Option<EventId>) {
         let Outcome::Read(truth) = outcome else { return (outcome, None) };
-        let (mut value, mut altered_by) = (truth, None);
+        let mut value = truth;
+        let mut altered_by = None;
         for active in &mut self.nodes[me.index()].faults.content_faults {
             let returned = active.alter_read(call, value);
             if returned != value {
-                (value, altered_by) = (returned, Some(active.applied));
+                value = returned;
+                altered_by = Some(active.applied);
             }
         }
         (Outcome::Read(value), altered_by)

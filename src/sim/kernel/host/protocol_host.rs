@@ -82,10 +82,12 @@ impl<P: Protocol> ProtocolHost<P> {
 
 impl<P: Protocol> Program for ProtocolHost<P> {
     fn fork(&self) -> Box<dyn Program> {
-        let (protocol, instances) = (self.protocol.clone(), self.instances.clone());
-        let outbox = self.outbox.fork();
-        let last_run = self.last_run;
-        Box::new(ProtocolHost { protocol, instances, outbox, last_run })
+        Box::new(ProtocolHost {
+            protocol: self.protocol.clone(),
+            instances: self.instances.clone(),
+            outbox: self.outbox.fork(),
+            last_run: self.last_run,
+        })
     }
 
     fn reseed(&mut self, rng: KeyedRng) {
@@ -138,24 +140,25 @@ impl<P: Protocol> Program for ProtocolHost<P> {
 
     fn depends_on_overrides(&self, at: &StepContext, host_event: &HostEvent) -> bool {
         let instance = &self.instances[at.instance];
-        let handle = |protocol: &P| {
-            let (mut state, mut outbox) = (instance.state.clone(), self.outbox.fork());
+        let Some(overridden) = instance.overridden_protocol.as_deref() else { return false };
+        // Handles the event on a copy. Of the effects, only messages are compared in full.
+        let try_step = |protocol: &P| {
+            let mut state = instance.state.clone();
+            let mut outbox = self.outbox.fork();
             outbox.reset(at, instance.disk.written());
-            protocol.step(&mut state, take_event(&mut outbox, host_event).ok()?, &mut outbox);
+            let event = take_event(&mut outbox, host_event).ok()?;
+            protocol.step(&mut state, event, &mut outbox);
             let effects = outbox.effects.iter().map(|effect| match effect {
                 HostEffect::Send { to, handle } => Ok((*to, outbox.messages[handle.0].clone())),
                 other => Err(std::mem::discriminant(other)),
             });
             Some((effects.collect::<Vec<_>>(), protocol.glance(&state)))
         };
-        instance
-            .overridden_protocol
-            .as_deref()
-            .is_some_and(|own| handle(own) != handle(&self.protocol))
+        try_step(overridden) != try_step(&self.protocol)
     }
 
-    fn clone_instance(&mut self, like: usize) {
-        let mut instance = self.instances[like].clone();
+    fn clone_instance(&mut self, original: usize) {
+        let mut instance = self.instances[original].clone();
         instance.disk.sync(instance.disk.written());
         self.instances.push(instance);
     }
@@ -258,8 +261,10 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     }
 
     fn set_rule(&mut self, rule: &'static str, on: bool) {
-        self.outbox.rules_off.retain(|it| *it != rule);
-        self.outbox.rules_off.extend((!on).then_some(rule));
+        self.outbox.rules_off.retain(|off| *off != rule);
+        if !on {
+            self.outbox.rules_off.push(rule);
+        }
     }
 
     fn follows(&self, rule: &str) -> bool {
@@ -337,11 +342,11 @@ impl<P: Protocol> Program for ProtocolHost<P> {
             self.instances[instance].overridden_protocol = None;
             return;
         }
-        let mut own = self.protocol.clone();
+        let mut overridden = self.protocol.clone();
         for switch_override in overrides {
-            switch_override.apply(own.switches());
+            switch_override.apply(overridden.switches());
         }
-        self.instances[instance].overridden_protocol = Some(Arc::new(own));
+        self.instances[instance].overridden_protocol = Some(Arc::new(overridden));
     }
 
     fn switches(&self) -> Vec<(&'static str, bool)> {

@@ -8,8 +8,8 @@ use crate::sim::model::work_queue::Worker;
 
 impl Kernel {
     /// Releases the payload of a message that will not be delivered.
-    pub(crate) fn discard_payload(&mut self, load: Payload) {
-        if let Payload::Peer(handle) = load {
+    pub(crate) fn discard_payload(&mut self, payload: Payload) {
+        if let Payload::Peer(handle) = payload {
             self.program.discard(handle);
         }
     }
@@ -37,8 +37,8 @@ impl Kernel {
     }
 
     /// Copies a payload, allocating a new handle if it has one.
-    pub(crate) fn copy_payload(&mut self, load: Payload) -> Payload {
-        match load {
+    pub(crate) fn copy_payload(&mut self, payload: Payload) -> Payload {
+        match payload {
             Payload::Peer(handle) => Payload::Peer(self.program.copy(handle)),
             other => other,
         }
@@ -59,23 +59,23 @@ impl Kernel {
     /// Checks for leaks: returns whether the number of stored messages and timer keys equals the
     /// number of handles to them that the kernel still holds.
     pub(crate) fn has_no_leaked_handles(&self) -> bool {
-        let is_peers = |load: &Payload| matches!(load, Payload::Peer(_));
+        let is_from_peer = |payload: &Payload| matches!(payload, Payload::Peer(_));
         let has_handle = |pending: &&PendingEvent| match pending {
-            PendingEvent::Deliver(envelope) => is_peers(&envelope.payload),
+            PendingEvent::Deliver(envelope) => is_from_peer(&envelope.payload),
             other => matches!(other, PendingEvent::Timer { .. }),
         };
         let mut handles = self.pending().map(|(_, pending)| pending).filter(has_handle).count();
-        handles += self
-            .director
-            .iter()
-            .flat_map(|it| it.held())
-            .filter(|it| is_peers(&it.payload))
-            .count();
+        if let Some(director) = &self.director {
+            handles += director.held().filter(|envelope| is_from_peer(&envelope.payload)).count();
+        }
         for node in &self.nodes {
             let waiting = node.inbox.iter().chain(node.workers.iter().flat_map(Worker::iter));
             handles += waiting.filter(has_handle).count() + node.replay_history.len();
-            handles +=
-                node.held_messages.iter().filter(|held| is_peers(&held.envelope.payload)).count();
+            handles += node
+                .held_messages
+                .iter()
+                .filter(|held| is_from_peer(&held.envelope.payload))
+                .count();
         }
         handles == self.program.handle_count()
     }

@@ -42,8 +42,14 @@ pub(crate) struct Queue<T> {
 
 impl<T> Queue<T> {
     pub fn new() -> Self {
-        let (near, far, overflow) = (Wheel::new(), Wheel::new(), BinaryHeap::new());
-        Queue { near, far, overflow, first_beyond_near: NEVER, slab: Slab::new(), sequence: 0 }
+        Queue {
+            near: Wheel::new(),
+            far: Wheel::new(),
+            overflow: BinaryHeap::new(),
+            first_beyond_near: NEVER,
+            slab: Slab::new(),
+            sequence: 0,
+        }
     }
 
     #[inline(always)]
@@ -79,15 +85,17 @@ impl<T> Queue<T> {
     }
 
     fn pop_beyond_near(&mut self) -> Option<Entry> {
-        let first_of =
-            |rest: &BinaryHeap<Reverse<Entry>>| rest.peek().map_or(NEVER, |first| first.0);
-        let entry = if self.far.first < first_of(&self.overflow) {
+        let entry = if self.far.first < self.first_in_overflow() {
             self.far.pop()
         } else {
             self.overflow.pop()?.0
         };
-        self.first_beyond_near = self.far.first.min(first_of(&self.overflow));
+        self.first_beyond_near = self.far.first.min(self.first_in_overflow());
         Some(entry)
+    }
+
+    fn first_in_overflow(&self) -> Entry {
+        self.overflow.peek().map_or(NEVER, |Reverse(entry)| *entry)
     }
 
     /// Returns the largest number of events that were ever pending at once.
@@ -107,8 +115,8 @@ impl<T> Queue<T> {
 
     /// Iterates over the pending events in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = (Instant, &T)> {
-        let rest = self.overflow.iter().map(|Reverse(entry)| *entry);
-        let entries = self.near.iter().chain(self.far.iter()).chain(rest);
+        let overflow = self.overflow.iter().map(|Reverse(entry)| *entry);
+        let entries = self.near.iter().chain(self.far.iter()).chain(overflow);
         entries.map(|entry| (time_of(entry), &self.slab[slot_of(entry)]))
     }
 }
@@ -145,13 +153,14 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
     /// the same tick, or if the entry's time is outside the wheel's range.
     #[inline]
     fn try_insert(&mut self, entry: Entry) -> bool {
-        let place = Self::bucket_of(entry);
-        if Self::tick_of(entry).wrapping_sub(self.tick) >= TICKS as u64 || self.is_occupied(place) {
+        let bucket = Self::bucket_of(entry);
+        if Self::tick_of(entry).wrapping_sub(self.tick) >= TICKS as u64 || self.is_occupied(bucket)
+        {
             return false;
         }
-        self.entries[place] = entry;
-        self.occupied[place / 64] |= 1 << (place % 64);
-        self.nonzero_words |= 1 << (place / 64);
+        self.entries[bucket] = entry;
+        self.occupied[bucket / 64] |= 1 << (bucket % 64);
+        self.nonzero_words |= 1 << (bucket / 64);
         self.first = self.first.min(entry);
         true
     }
@@ -159,20 +168,23 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
     /// Removes the earliest entry. The wheel must not be empty.
     #[inline]
     fn pop(&mut self) -> Entry {
-        let (first, place) = (self.first, Self::bucket_of(self.first));
-        let (word, bit) = (place / 64, place % 64);
+        let first = self.first;
+        let bucket = Self::bucket_of(first);
+        let word = bucket / 64;
+        let bit = bucket % 64;
         self.occupied[word] &= !(1 << bit);
         self.nonzero_words &= !(u16::from(self.occupied[word] == 0) << word);
         // Find the next earliest entry by scanning the `occupied` bitmap. Take the next set bit in
         // the current 64-bit word if there is one, and otherwise the first set bit in the next
         // nonzero word.
-        let later = self.occupied[word] >> bit << bit;
-        let ahead = self.nonzero_words.rotate_right(word as u32 + 1).trailing_zeros() as usize;
-        let other = (word + 1 + ahead) % self.occupied.len();
+        let later_bits = self.occupied[word] >> bit << bit;
+        let empty_words =
+            self.nonzero_words.rotate_right(word as u32 + 1).trailing_zeros() as usize;
+        let next_word = (word + 1 + empty_words) % self.occupied.len();
         let (word, bits) = std::hint::select_unpredictable(
-            later != 0,
-            (word, later),
-            (other, self.occupied[other]),
+            later_bits != 0,
+            (word, later_bits),
+            (next_word, self.occupied[next_word]),
         );
         self.first = match bits {
             0 => NEVER,
@@ -188,14 +200,14 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
         self.tick = self.tick.max(Self::tick_of(entry));
     }
 
-    fn is_occupied(&self, place: usize) -> bool {
-        self.occupied[place / 64] & 1 << (place % 64) != 0
+    fn is_occupied(&self, bucket: usize) -> bool {
+        self.occupied[bucket / 64] & 1 << (bucket % 64) != 0
     }
 
     fn iter(&self) -> impl Iterator<Item = Entry> {
         let words = (0..self.occupied.len()).filter(|word| self.occupied[*word] != 0);
-        let places = words.flat_map(|word| word * 64..(word + 1) * 64);
-        places.filter(|place| self.is_occupied(*place)).map(|place| self.entries[place])
+        let buckets = words.flat_map(|word| word * 64..(word + 1) * 64);
+        buckets.filter(|bucket| self.is_occupied(*bucket)).map(|bucket| self.entries[bucket])
     }
 }
 

@@ -46,18 +46,16 @@ pub(crate) struct Envelope {
 impl Envelope {
     /// Creates a message that has not been sent yet.
     pub const fn new(from: Address, to: Address, payload: Payload, identity: Identity) -> Envelope {
-        let (sent, sent_at) = (EventId(0), Instant::ZERO);
-        let (delayed_by, delayed_in_incarnation, corrupted_by) = (None, None, None);
         Envelope {
             from,
             to,
             payload,
-            sent,
-            sent_at,
+            sent: EventId(0),
+            sent_at: Instant::ZERO,
             identity,
-            delayed_by,
-            delayed_in_incarnation,
-            corrupted_by,
+            delayed_by: None,
+            delayed_in_incarnation: None,
+            corrupted_by: None,
         }
     }
 }
