@@ -2,13 +2,17 @@
 
 use crate::lab::Replay;
 use crate::lessons::glossary;
-use crate::tui::app::controllers::{navigate_talk, open_home_selection, palette_keys, what_if};
-use crate::tui::app::state::{Overlay, State};
+use crate::tui::app::controllers::{
+    navigate_talk, open_home_selection, palette_keys, prompt_keys, what_if,
+};
+use crate::tui::app::state::{OpenScreen, Overlay, State};
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
+use crate::tui::lab::playback_speed::PlaybackSpeed;
 use crate::tui::overlays::modal_prompts::Prompt;
+use crate::tui::overlays::protocol_menu::ProtocolMenu;
 use crate::tui::screen_context::builtin_content;
 use crate::tui::screen_context::startup_options::Shared;
 use crate::tui::widgets::theme::THEMES;
@@ -26,10 +30,10 @@ pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<
 
 /// Injects a fault, or first asks for its variant if its class has several.
 pub(super) fn inject(state: &mut State, command: Command) {
-    let lesson = state.lab.as_ref().and_then(|lab| lab.leading_lesson());
+    let exercise = state.lab.as_ref().and_then(|lab| lab.leading_lesson());
     let variant = match command {
         Command::Action(Action::Class(digit))
-            if let Some(variant) = lesson.and_then(|lesson| lesson.direct_variant(digit)) =>
+            if let Some(variant) = exercise.and_then(|exercise| exercise.direct_variant(digit)) =>
         {
             Some(variant)
         }
@@ -43,8 +47,10 @@ pub(super) fn inject(state: &mut State, command: Command) {
         Command::Action(Action::Class(digit)) => action::variants(digit).next(),
         _ => None,
     };
+
     change_run(state, &|lab| {
-        let message = lab.inject(variant?);
+        let variant = variant?;
+        let message = lab.inject(variant);
         lab.leave_crashed_target();
         message
     });
@@ -61,12 +67,57 @@ pub(super) fn heal(state: &mut State, command: Command) {
     }
 }
 
+pub(super) fn single_step(lab: &mut Lab) -> Option<String> {
+    let skips_routine = false;
+    lab.step_on(skips_routine)
+}
+
+pub(super) fn single_step_back(lab: &mut Lab) -> Option<String> {
+    let skips_routine = false;
+    lab.step_back(skips_routine)
+}
+
+pub(super) fn go_to_next_milestone(lab: &mut Lab) -> Option<String> {
+    let is_found = lab.next_milestone();
+    if is_found {
+        return None;
+    }
+    Some("No milestone yet. Press the key again to search further.".to_owned())
+}
+
+pub(super) fn use_automatic_speed(lab: &mut Lab) {
+    let protocol = lab.session().scenario().protocol.entry().name;
+    lab.pace = PlaybackSpeed::fitting(protocol);
+}
+
+/// Maximises the focused pane, or shows all panes if it is maximised already.
+pub(super) fn toggle_zoom(lab: &mut Lab) {
+    let is_maximised = lab.details && lab.zoomed;
+    lab.zoomed = !is_maximised;
+    lab.details = true;
+}
+
+/// Restarts the run with the same seed. If it is not saved, asks first.
+pub(super) fn restart(state: &mut State) {
+    state.discard_run_for(Action::Again.into(), |state| prompt_keys::restart(state, None));
+}
+
+pub(super) fn open_protocol_menu(state: &mut State) {
+    let menu = ProtocolMenu::new(state.lab.as_deref());
+    state.push_screen(menu);
+}
+
+pub(super) fn go_home(state: &mut State) {
+    state.place = OpenScreen::Home;
+    state.home.selected = 0;
+}
+
 /// Opens the search, or what was chosen there.
 pub(super) fn search(state: &mut State, command: Command) {
     match command {
-        Command::Action(Action::Listed(place)) => {
-            if let Some(listed) = state.home.listed.iter().flatten().nth(place).cloned() {
-                open_home_selection::open(state, &listed);
+        Command::Action(Action::Listed(index)) => {
+            if let Some(entry) = state.home.listed.iter().flatten().nth(index).cloned() {
+                open_home_selection::open(state, &entry);
             }
         }
         Command::Action(Action::Term(index)) => {
@@ -74,7 +125,10 @@ pub(super) fn search(state: &mut State, command: Command) {
                 state.open_or_report(builtin_content::open_example(&term.see));
             }
         }
-        Command::Action(Action::Themed(place)) => state.take_theme(THEMES[place % THEMES.len()].0),
+        Command::Action(Action::Themed(index)) => {
+            let (name, _) = THEMES[index % THEMES.len()];
+            state.take_theme(name);
+        }
         _ => palette_keys::open(state, ""),
     }
 }
@@ -86,7 +140,10 @@ pub(super) fn control_talk(state: &mut State, command: Command) {
 }
 
 pub(super) fn list_branches(state: &mut State) {
-    state.over = state.lab.as_ref().map(|lab| Overlay::Prompt(Prompt::branches(lab.session())));
+    match &state.lab {
+        Some(lab) => state.ask(Prompt::branches(lab.session())),
+        None => state.clear_overlay(),
+    }
 }
 
 /// Saves the run to a file and shows its replay token. The token is shown even if saving fails.
@@ -108,20 +165,20 @@ pub(super) fn share_run(state: &mut State) {
 }
 
 pub(super) fn next_theme(state: &mut State) {
-    let here = THEMES.iter().position(|(name, _)| *name == state.theme.name).unwrap_or(0);
-    let (name, _) = THEMES[(here + 1) % THEMES.len()];
+    let current = THEMES.iter().position(|(name, _)| *name == state.theme.name).unwrap_or(0);
+    let (name, _) = THEMES[(current + 1) % THEMES.len()];
     state.say(format!("Theme: {name}"));
     state.take_theme(name);
 }
 
 pub(super) fn toggle_mouse(state: &mut State) {
     state.options.no_mouse = !state.options.no_mouse;
-    let whose = if state.options.no_mouse { "text" } else { "nodes" };
-    state.say(format!("The mouse now selects {whose}."));
+    let selectable = if state.options.no_mouse { "text" } else { "nodes" };
+    state.say(format!("The mouse now selects {selectable}."));
 }
 
 pub(super) fn toggle_motion(state: &mut State) {
     state.options.reduced_motion = !state.options.reduced_motion;
-    let how = if state.options.reduced_motion { "off" } else { "on" };
-    state.say(format!("Message animation is {how}."));
+    let on_or_off = if state.options.reduced_motion { "off" } else { "on" };
+    state.say(format!("Message animation is {on_or_off}."));
 }

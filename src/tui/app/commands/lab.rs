@@ -1,38 +1,34 @@
 //! The commands of the lab and of the whole program, in the order of the help and the search.
 
 use super::conditions::{
-    answered, expects_no_start_key, has_begun, has_branches, has_dial, has_fault, has_findings,
-    has_fix, has_moments, has_one_run, has_selection, has_service_levels, has_target, in_lab,
-    is_built_in, is_home, may_go_on_in_other_run, may_run, may_skip_ahead, may_step,
-    may_stop_clock, outside_lessons, require, run, unlocked,
+    answered, can_begin_lab_experiment, can_go_to_end, can_go_to_start, can_slow_down,
+    can_speed_up, expects_no_start_key, has_begun, has_branches, has_dial, has_fault, has_findings,
+    has_fix, has_lab_experiments, has_manual_speed, has_moments, has_one_run, has_selection,
+    has_service_levels, has_target, in_lab, is_built_in, may_go_on_in_other_run, may_run,
+    may_skip_ahead, may_step, may_stop_clock, outside_exercise, outside_home, unlocked,
 };
 use super::{Definition, Keys, Text, define, effects};
 use crate::lab::Seek;
 use crate::lab::what_if::dial::Direction;
 use crate::tui::app::controllers::{
-    common_keys, manual, open_explanation, open_full_screen_pages as boards, prompt_keys, what_if,
+    common_keys, manual, open_explanation, open_full_screen_pages as boards, what_if,
 };
 use crate::tui::app::mouse_and_arrows::move_selection;
 use crate::tui::app::scrolling::scroll_run;
 use crate::tui::app::state::Overlay;
 use crate::tui::input::action::Group::{Faults, Looking, Time};
 use crate::tui::input::action::{Action, Arrow};
-use crate::tui::input::command::Command::Action as Of;
 use crate::tui::input::command::Scope::{
     Course, Debrief, Design, Lab, Manual, OnCall, Table, Taxonomy,
 };
 use crate::tui::input::command::{Command, EVERY_SCREEN, Scope};
-use crate::tui::lab::playback_speed::PlaybackSpeed;
-use crate::tui::lab::{self, NO_TOUR};
+use crate::tui::lab;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
-use crate::tui::overlays::protocol_menu::ProtocolMenu;
 use crate::tui::overview::Picture;
-use crate::tui::screen_context::OpenScreen;
 use crate::tui::views::view_inputs::Pane;
 use crate::tui::widgets::scroll::PAGE_ROWS;
 
 const LAB_AND_MANUAL: &[Scope] = &[Lab, Manual];
-const NO_MILESTONE: Text = "No milestone yet. Press the key again to search further.";
 
 // The headings on the first page of the lab's help.
 const FAULTS: Text = "Faults";
@@ -41,247 +37,468 @@ const VIEWS: Text = "Views";
 const RUN: Text = "This run";
 pub(super) const HEADINGS: [Text; 4] = [FAULTS, TIME, VIEWS, RUN];
 
-const fn class(digit: char, id: Text, name: Text, keys: Keys, says: Text) -> Definition {
-    define(Of(Action::Class(digit)), id, name, keys, says)
+const fn define_action(
+    action: Action,
+    id: Text,
+    name: Text,
+    keys: Keys,
+    description: Text,
+) -> Definition {
+    define(Command::Action(action), id, name, keys, description)
+}
+
+/// Defines the command that injects a fault of one failure class.
+const fn define_class(
+    digit: char,
+    id: Text,
+    name: Text,
+    keys: Keys,
+    description: Text,
+) -> Definition {
+    define_action(Action::Class(digit), id, name, keys, description)
         .group(Faults)
         .on(&[Lab, Manual, Course, Taxonomy, OnCall, Design])
         .help(FAULTS, "inject a fault")
-        .when(&[unlocked, has_target])
-        .takes(effects::inject)
+        .requires(&[unlocked, has_target])
+        .does_with_command(effects::inject)
 }
 
 #[rustfmt::skip]
 pub(crate) static LAB: &[Definition] = &[
-    class('1', "crash-stop", "crash-stop", &["1"], "Crashes the node. It does not restart."),
-    class('2', "crash-recovery", "crash-recovery", &["2"],
+    define_class('1', "crash-stop", "crash-stop", &["1"],
+        "Crashes the node. It does not restart."),
+
+    define_class('2', "crash-recovery", "crash-recovery", &["2"],
         "Crashes the node and restarts it with all, some or none of its disk."),
-    class('3', "omission", "omission", &["3"], "Makes the node or link drop messages."),
-    class('4', "timing", "timing", &["4"], "Slows or pauses the node, or makes its clock wrong."),
-    class('5', "gray", "gray", &["5"],
+
+    define_class('3', "omission", "omission", &["3"],
+        "Makes the node or link drop messages."),
+
+    define_class('4', "timing", "timing", &["4"],
+        "Slows or pauses the node, or makes its clock wrong."),
+
+    define_class('5', "gray", "gray", &["5"],
         "Makes the node fail client requests while it passes health checks."),
-    class('6', "byzantine", "Byzantine or silent corruption", &["6"],
+
+    define_class('6', "byzantine", "Byzantine or silent corruption", &["6"],
         "Makes the node send false messages, or corrupts its data."),
-    class('7', "correlated", "correlated", &["7"],
+
+    define_class('7', "correlated", "correlated", &["7"],
         "Takes down every node in a rack, zone or region, or with one software version."),
-    class('8', "partition", "partition", &["8"], "Partitions the node from the others."),
-    class('9', "overload", "overload and configuration", &["9"],
+
+    define_class('8', "partition", "partition", &["8"],
+        "Partitions the node from the others."),
+
+    define_class('9', "overload", "overload and configuration", &["9"],
         "Overloads the cluster, or applies a bad configuration change."),
+
     define(Command::LabExperiment, "experiment", "next experiment", &["n"],
         "Injects the fault that this protocol is built for, and next time one that defeats it.")
         .help(FAULTS, "next experiment")
-        .only(&[outside_lessons, |it| run(it)?.tour().map(drop).ok_or(NO_TOUR)])
-        .when(&[|it| run(it)?.next_lab_experiment().map(drop)]).tries(lab::Lab::begin_lab_experiment),
-    define(Of(Action::Heal), "heal", "heal", &["0"],
+        .offered_if(&[outside_exercise, has_lab_experiments])
+        .requires(&[can_begin_lab_experiment])
+        .tries_on_run(lab::Lab::begin_lab_experiment),
+
+    define_action(Action::Heal, "heal", "heal", &["0"],
         "Removes the selected node's faults, or all if pressed twice. It also repairs an outage.")
-        .group(Faults).on(LAB_AND_MANUAL).help(FAULTS, "heal").when(&[unlocked, has_fault])
-        .takes(effects::heal),
-    define(Of(Action::HealAll), "heal-all", "heal all", &[], "Removes all faults.")
-        .group(Faults).when(&[unlocked, has_fault]).takes(effects::heal),
-    define(Of(Action::Run), "run", "run or pause", &["space", "p"],
+        .group(Faults)
+        .on(LAB_AND_MANUAL)
+        .help(FAULTS, "heal")
+        .requires(&[unlocked, has_fault])
+        .does_with_command(effects::heal),
+
+    define_action(Action::HealAll, "heal-all", "heal all", &[],
+        "Removes all faults.")
+        .group(Faults)
+        .requires(&[unlocked, has_fault])
+        .does_with_command(effects::heal),
+
+    define_action(Action::Run, "run", "run or pause", &["space", "p"],
         "Runs or pauses the simulation.")
-        .group(Time).on(&[Lab, Manual, Course, Taxonomy, Table]).help(TIME, "run or pause")
-        .when(&[may_run])
-        .changes(lab::Lab::toggle_running),
-    define(Of(Action::Why), "why", "why", &["w"],
+        .group(Time)
+        .on(&[Lab, Manual, Course, Taxonomy, Table])
+        .help(TIME, "run or pause")
+        .requires(&[may_run])
+        .changes_run(lab::Lab::toggle_running),
+
+    define_action(Action::Why, "why", "why", &["w"],
         "Traces the latest failure or error back to the fault that caused it.")
-        .group(Looking).on(LAB_AND_MANUAL).help(FAULTS, "why").when(&[answered, has_findings])
+        .group(Looking)
+        .on(LAB_AND_MANUAL)
+        .help(FAULTS, "why")
+        .requires(&[answered, has_findings])
         .does(open_explanation::open),
-    define(Of(Action::Remedy), "remedy", "try the suggested fix", &["f"],
+
+    define_action(Action::Remedy, "remedy", "try the suggested fix", &["f"],
         "Plays the same run with the change that `why` finds most effective.")
-        .group(Looking).on(LAB_AND_MANUAL).help(FAULTS, "try the fix").only(&[outside_lessons])
-        .when(&[has_fix])
+        .group(Looking)
+        .on(LAB_AND_MANUAL)
+        .help(FAULTS, "try the fix")
+        .offered_if(&[outside_exercise])
+        .requires(&[has_fix])
         .does(open_explanation::rerun_with_fix),
-    define(Of(Action::Compare), "compare", "compare", &["="],
+
+    define_action(Action::Compare, "compare", "compare", &["="],
         "Shows a second run side by side, without a fault or with one setting changed.")
-        .group(Looking).on(LAB_AND_MANUAL).help(FAULTS, "compare").when(&[answered, has_one_run])
+        .group(Looking)
+        .on(LAB_AND_MANUAL)
+        .help(FAULTS, "compare")
+        .requires(&[answered, has_one_run])
         .does(what_if::open_menu),
+
     define(Command::Smaller, "smaller", "smaller number", &["{"],
         "In a comparison of a number, makes it smaller and redraws the other run.")
-        .help(RUN, "smaller, larger").when(&[has_dial]).does(|state| what_if::nudge(state, Direction::Smaller)),
+        .help(RUN, "smaller, larger")
+        .requires(&[has_dial])
+        .does(|state| what_if::nudge(state, Direction::Smaller)),
+
     define(Command::Larger, "larger", "larger number", &["}"],
         "In a comparison of a number, makes it larger and redraws the other run.")
-        .help(RUN, "smaller, larger").when(&[has_dial]).does(|state| what_if::nudge(state, Direction::Larger)),
+        .help(RUN, "smaller, larger")
+        .requires(&[has_dial])
+        .does(|state| what_if::nudge(state, Direction::Larger)),
+
     define(Command::OtherRun, "other-run", "go on in the other run", &["O"],
         "Leaves a comparison for its changed run, which can then be played, saved and compared.")
-        .help(RUN, "go on in the other run").when(&[may_go_on_in_other_run])
+        .help(RUN, "go on in the other run")
+        .requires(&[may_go_on_in_other_run])
         .does(what_if::continue_in_other_run),
-    define(Of(Action::Previous), "previous", "previous event", &[","],
+
+    define_action(Action::Previous, "previous", "previous event", &[","],
         "Steps back to the previous event that matters.")
-        .group(Time).on(LAB_AND_MANUAL).help(TIME, "step").when(&[has_begun])
-        .tries(|lab| lab.step_back(lab.skips_routine())),
-    define(Of(Action::Next), "next", "next event", &["."],
+        .group(Time)
+        .on(LAB_AND_MANUAL)
+        .help(TIME, "step")
+        .requires(&[has_begun])
+        .tries_on_run(|lab| lab.step_back(lab.skips_routine())),
+
+    define_action(Action::Next, "next", "next event", &["."],
         "Steps to the next event that matters, such as a timeout, a vote or a commit.")
-        .group(Time).on(LAB_AND_MANUAL).help(TIME, "step").when(&[may_step])
-        .tries(|lab| lab.step_on(lab.skips_routine())),
+        .group(Time)
+        .on(LAB_AND_MANUAL)
+        .help(TIME, "step")
+        .requires(&[may_step])
+        .tries_on_run(|lab| lab.step_on(lab.skips_routine())),
+
     define(Command::SingleBack, "previous-single", "single step back", &["<"],
         "Steps back by one event, even a routine one.")
-        .group(Time).help(TIME, "single step").when(&[has_begun]).tries(|lab| lab.step_back(false)),
+        .group(Time)
+        .help(TIME, "single step")
+        .requires(&[has_begun])
+        .tries_on_run(effects::single_step_back),
+
     define(Command::SingleStep, "next-single", "single step", &[">"],
         "Steps forward by one event, even a routine one.")
-        .group(Time).help(TIME, "single step").when(&[may_step]).tries(|lab| lab.step_on(false)),
+        .group(Time)
+        .help(TIME, "single step")
+        .requires(&[may_step])
+        .tries_on_run(effects::single_step),
+
     define(Command::Manual, "manual", "manual mode", &["m"],
         "Stops the clock, so that you send each request and message, or starts it again.")
-        .on(LAB_AND_MANUAL).help(RUN, "manual mode").only(&[outside_lessons, may_stop_clock])
-        .when(&[expects_no_start_key]).does(manual::toggle),
+        .on(LAB_AND_MANUAL)
+        .help(RUN, "manual mode")
+        .offered_if(&[outside_exercise, may_stop_clock])
+        .requires(&[expects_no_start_key])
+        .does(manual::toggle),
+
     define(Command::Moment, "textbook", "textbook moment", &["b"],
         "Opens this protocol's next textbook moment.")
-        .on(LAB_AND_MANUAL).help(RUN, "textbook moment").only(&[outside_lessons, has_moments])
+        .on(LAB_AND_MANUAL)
+        .help(RUN, "textbook moment")
+        .offered_if(&[outside_exercise, has_moments])
         .does(manual::open_moment),
+
     define(Command::ChangeProtocol, "protocol", "change protocol", &["P"],
         "Starts a run of another protocol, with the same faults if you want.")
-        .on(LAB_AND_MANUAL).help(RUN, "change protocol").only(&[outside_lessons])
-        .does(|state| state.push_screen(ProtocolMenu::new(state.lab.as_deref()))),
-    define(Of(Action::Help), "help", "help", &["?", "f1"], "Lists the keys of this screen.")
-        .on(EVERY_SCREEN).global().does(|state| state.cover(Overlay::Help(0))),
-    define(Of(Action::PreviousMilestone), "previous-milestone", "previous milestone", &["["],
+        .on(LAB_AND_MANUAL)
+        .help(RUN, "change protocol")
+        .offered_if(&[outside_exercise])
+        .does(effects::open_protocol_menu),
+
+    define_action(Action::Help, "help", "help", &["?", "f1"],
+        "Lists the keys of this screen.")
+        .on(EVERY_SCREEN)
+        .global()
+        .does(|state| state.cover(Overlay::Help(0))),
+
+    define_action(Action::PreviousMilestone, "previous-milestone", "previous milestone", &["["],
         "Jumps to the previous election, fault, error or failure.")
-        .group(Time).help(TIME, "milestone").when(&[has_begun])
-        .changes(|lab| _ = lab.seek(Seek::Previous(None))),
-    define(Of(Action::NextMilestone), "next-milestone", "next milestone", &["]"],
+        .group(Time)
+        .help(TIME, "milestone")
+        .requires(&[has_begun])
+        .changes_run(|lab| _ = lab.seek(Seek::Previous(None))),
+
+    define_action(Action::NextMilestone, "next-milestone", "next milestone", &["]"],
         "Jumps to the next election, fault, error or failure.")
-        .group(Time).help(TIME, "milestone").when(&[may_skip_ahead])
-        .tries(|lab| (!lab.next_milestone()).then(|| NO_MILESTONE.to_owned())),
-    define(Of(Action::Slower), "slower", "slower", &["-"],
+        .group(Time)
+        .help(TIME, "milestone")
+        .requires(&[may_skip_ahead])
+        .tries_on_run(effects::go_to_next_milestone),
+
+    define_action(Action::Slower, "slower", "slower", &["-"],
         "Lowers the speed, down to 1/100 of real time.")
-        .group(Time).help(TIME, "speed")
-        .when(&[|it| require(run(it)?.pace.clone().slower(), "This is the lowest speed.")])
-        .changes(|lab| _ = lab.pace.slower()),
-    define(Of(Action::Faster), "faster", "faster", &["+"],
+        .group(Time)
+        .help(TIME, "speed")
+        .requires(&[can_slow_down])
+        .changes_run(|lab| _ = lab.pace.slower()),
+
+    define_action(Action::Faster, "faster", "faster", &["+"],
         "Raises the speed, up to the limit of your computer.")
-        .group(Time).help(TIME, "speed")
-        .when(&[|it| require(run(it)?.pace.clone().faster(), "This is the highest speed.")])
-        .changes(|lab| _ = lab.pace.faster()),
-    define(Of(Action::Follow), "follow", "automatic speed", &["a"],
+        .group(Time)
+        .help(TIME, "speed")
+        .requires(&[can_speed_up])
+        .changes_run(|lab| _ = lab.pace.faster()),
+
+    define_action(Action::Follow, "follow", "automatic speed", &["a"],
         "Slows down for important events and speeds up between them.")
-        .group(Time).help(TIME, "automatic speed")
-        .when(&[|it| require(run(it)?.pace.is_by_hand(), "The speed is already automatic.")])
-        .changes(|lab| lab.pace = PlaybackSpeed::fitting(lab.session().scenario().protocol.entry().name)),
-    define(Of(Action::GoTo), "go-to", "go to time", &["g"],
+        .group(Time)
+        .help(TIME, "automatic speed")
+        .requires(&[has_manual_speed])
+        .changes_run(effects::use_automatic_speed),
+
+    define_action(Action::GoTo, "go-to", "go to time", &["g"],
         "Jumps back or forward to a simulated time that you enter.")
-        .group(Time).help(TIME, "go to time").when(&[in_lab])
+        .group(Time)
+        .help(TIME, "go to time")
+        .requires(&[in_lab])
         .does(|state| state.ask(Prompt::text(Ask::Time))),
-    define(Of(Action::Beginning), "beginning", "beginning", &["home"],
+
+    define_action(Action::Beginning, "beginning", "beginning", &["home"],
         "Jumps to the start of the run.")
-        .group(Time).help(TIME, "beginning")
-        .when(&[|it| if is_home(it) { Ok(()) } else { has_begun(it) }])
-        .changes(|lab| _ = lab.seek(Seek::Start)),
-    define(Of(Action::Frontier), "frontier", "latest event", &["end"],
+        .group(Time)
+        .help(TIME, "beginning")
+        .requires(&[can_go_to_start])
+        .changes_run(|lab| _ = lab.seek(Seek::Start)),
+
+    define_action(Action::Frontier, "frontier", "latest event", &["end"],
         "Jumps to the latest event simulated so far.")
-        .group(Time).help(TIME, "latest event")
-        .when(&[|it| require(is_home(it) || run(it)?.session().in_past(), "This is the latest event.")])
-        .changes(|lab| _ = lab.seek(Seek::End)),
-    define(Of(Action::Picture), "space-time", "sequence diagram", &["c"],
+        .group(Time)
+        .help(TIME, "latest event")
+        .requires(&[can_go_to_end])
+        .changes_run(|lab| _ = lab.seek(Seek::End)),
+
+    define_action(Action::Picture, "space-time", "sequence diagram", &["c"],
         "Switches between the cluster and a sequence diagram of its messages.")
-        .group(Looking).on(LAB_AND_MANUAL).help(VIEWS, "sequence diagram").when(&[answered])
-        .changes(|lab| lab.toggle_diagram(Picture::SpaceTime(None))),
-    define(Of(Action::ServiceLevels), "service-levels", "service levels", &["S"],
+        .group(Looking)
+        .on(LAB_AND_MANUAL)
+        .help(VIEWS, "sequence diagram")
+        .requires(&[answered])
+        .changes_run(|lab| lab.toggle_diagram(Picture::SpaceTime(None))),
+
+    define_action(Action::ServiceLevels, "service-levels", "service levels", &["S"],
         "Shows a service graph's success rate, latency, time to recover and SLO.")
-        .group(Looking).help(VIEWS, "service levels").only(&[has_service_levels])
-        .changes(|lab| lab.toggle_diagram(Picture::ServiceLevels)),
-    define(Of(Action::Observe), "observe", "point of view", &["o"],
+        .group(Looking)
+        .help(VIEWS, "service levels")
+        .offered_if(&[has_service_levels])
+        .changes_run(|lab| lab.toggle_diagram(Picture::ServiceLevels)),
+
+    define_action(Action::Observe, "observe", "point of view", &["o"],
         "Shows only what one node, client or monitor can observe. Press it again for the next.")
-        .group(Looking).help(VIEWS, "point of view").when(&[answered])
-        .changes(lab::Lab::cycle_viewpoint),
-    define(Of(Action::Open), "open", "open", &["enter"],
+        .group(Looking)
+        .help(VIEWS, "point of view")
+        .requires(&[answered])
+        .changes_run(lab::Lab::cycle_viewpoint),
+
+    define_action(Action::Open, "open", "open", &["enter"],
         "Opens the selected node, event or list entry.")
-        .group(Looking).on(EVERY_SCREEN).help(VIEWS, "inspect").when(&[has_selection])
-        .changes(lab::Lab::open_selection),
-    define(Of(Action::NextPane), "next-pane", "next pane", &["tab"], "Focuses the next pane.")
-        .group(Looking).on(&[Lab, Taxonomy, Design]).help(VIEWS, "next pane").when(&[in_lab])
-        .changes(|lab| lab.focus_pane(1)),
-    define(Of(Action::PreviousPane), "previous-pane", "previous pane", &["shift-tab"],
+        .group(Looking)
+        .on(EVERY_SCREEN)
+        .help(VIEWS, "inspect")
+        .requires(&[has_selection])
+        .changes_run(lab::Lab::open_selection),
+
+    define_action(Action::NextPane, "next-pane", "next pane", &["tab"],
+        "Focuses the next pane.")
+        .group(Looking)
+        .on(&[Lab, Taxonomy, Design])
+        .help(VIEWS, "next pane")
+        .requires(&[in_lab])
+        .changes_run(|lab| lab.focus_pane(1)),
+
+    define_action(Action::PreviousPane, "previous-pane", "previous pane", &["shift-tab"],
         "Focuses the previous pane.")
-        .group(Looking).when(&[in_lab]).changes(|lab| lab.focus_pane(Pane::ALL.len() - 1)),
-    define(Of(Action::Zoom), "view", "zoom", &["v"],
+        .group(Looking)
+        .requires(&[in_lab])
+        .changes_run(|lab| lab.focus_pane(Pane::ALL.len() - 1)),
+
+    define_action(Action::Zoom, "view", "zoom", &["v"],
         "Maximises the focused pane, or shows all panes again.")
-        .group(Looking).help(VIEWS, "zoom").when(&[in_lab])
-        .changes(|lab| (lab.zoomed, lab.details) = (!lab.zoomed || !lab.details, true)),
-    define(Of(Action::Details), "details", "details", &["d"],
+        .group(Looking)
+        .help(VIEWS, "zoom")
+        .requires(&[in_lab])
+        .changes_run(effects::toggle_zoom),
+
+    define_action(Action::Details, "details", "details", &["d"],
         "Switches between the overview and the details: events, clients, inspector and log.")
-        .group(Looking).on(&[Lab, Manual, OnCall, Debrief]).help(VIEWS, "details").when(&[answered])
-        .changes(lab::Lab::toggle_details),
-    define(Of(Action::Move(Arrow::Up)), "up", "up", &["up", "k"], "Moves the selection up.")
-        .group(Looking).on(EVERY_SCREEN)
-        .help(FAULTS, "choose a target").does(|state| move_selection(state, Arrow::Up)),
-    define(Of(Action::Move(Arrow::Down)), "down", "down", &["down", "j"],
+        .group(Looking)
+        .on(&[Lab, Manual, OnCall, Debrief])
+        .help(VIEWS, "details")
+        .requires(&[answered])
+        .changes_run(lab::Lab::toggle_details),
+
+    define_action(Action::Move(Arrow::Up), "up", "up", &["up", "k"],
+        "Moves the selection up.")
+        .group(Looking)
+        .on(EVERY_SCREEN)
+        .help(FAULTS, "choose a target")
+        .does(|state| move_selection(state, Arrow::Up)),
+
+    define_action(Action::Move(Arrow::Down), "down", "down", &["down", "j"],
         "Moves the selection down.")
-        .group(Looking).on(EVERY_SCREEN).help(FAULTS, "choose a target")
+        .group(Looking)
+        .on(EVERY_SCREEN)
+        .help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Down)),
-    define(Of(Action::Move(Arrow::Left)), "left", "left", &["left", "h"],
+
+    define_action(Action::Move(Arrow::Left), "left", "left", &["left", "h"],
         "Moves the selection left.")
-        .group(Looking).on(EVERY_SCREEN).help(FAULTS, "choose a target")
+        .group(Looking)
+        .on(EVERY_SCREEN)
+        .help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Left)),
-    define(Of(Action::Move(Arrow::Right)), "right", "right", &["right", "l"],
+
+    define_action(Action::Move(Arrow::Right), "right", "right", &["right", "l"],
         "Moves the selection right.")
-        .group(Looking).on(EVERY_SCREEN).help(FAULTS, "choose a target")
+        .group(Looking)
+        .on(EVERY_SCREEN)
+        .help(FAULTS, "choose a target")
         .does(|state| move_selection(state, Arrow::Right)),
-    define(Of(Action::Page(Arrow::Up)), "page-up", "page up", &["pageup"], "Scrolls up one page.")
-        .group(Looking).on(EVERY_SCREEN).does(|state| scroll_run(state, -PAGE_ROWS)),
-    define(Of(Action::Page(Arrow::Down)), "page-down", "page down", &["pagedown"],
+
+    define_action(Action::Page(Arrow::Up), "page-up", "page up", &["pageup"],
+        "Scrolls up one page.")
+        .group(Looking)
+        .on(EVERY_SCREEN)
+        .does(|state| scroll_run(state, -PAGE_ROWS)),
+
+    define_action(Action::Page(Arrow::Down), "page-down", "page down", &["pagedown"],
         "Scrolls down one page.")
-        .group(Looking).on(EVERY_SCREEN).does(|state| scroll_run(state, PAGE_ROWS)),
-    define(Of(Action::SwitchBranch), "switch-branch", "switch branch", &[],
+        .group(Looking)
+        .on(EVERY_SCREEN)
+        .does(|state| scroll_run(state, PAGE_ROWS)),
+
+    define_action(Action::SwitchBranch, "switch-branch", "switch branch", &[],
         "Switches to another branch of this run.")
-        .group(Time).only(&[outside_lessons]).when(&[has_branches]).does(effects::list_branches),
-    define(Of(Action::Switches), "mechanisms", "mechanisms", &["M"],
+        .group(Time)
+        .offered_if(&[outside_exercise])
+        .requires(&[has_branches])
+        .does(effects::list_branches),
+
+    define_action(Action::Switches, "mechanisms", "mechanisms", &["M"],
         "Lists the fault-tolerance mechanisms of this run and turns them on or off.")
-        .group(Looking).on(LAB_AND_MANUAL).help(RUN, "mechanisms").when(&[in_lab])
+        .group(Looking)
+        .on(LAB_AND_MANUAL)
+        .help(RUN, "mechanisms")
+        .requires(&[in_lab])
         .does(|state| boards::show(state, Action::Switches)),
-    define(Of(Action::Again), "again", "run again", &["r"], "Restarts the run with the same seed.")
-        .on(LAB_AND_MANUAL).help(RUN, "restart").only(&[outside_lessons])
-        .does(|state| state.discard_run_for(Of(Action::Again), |it| prompt_keys::restart(it, None))),
-    define(Of(Action::NewSeed), "new-seed", "another seed", &[],
+
+    define_action(Action::Again, "again", "run again", &["r"],
+        "Restarts the run with the same seed.")
+        .on(LAB_AND_MANUAL)
+        .help(RUN, "restart")
+        .offered_if(&[outside_exercise])
+        .does(effects::restart),
+
+    define_action(Action::NewSeed, "new-seed", "another seed", &[],
         "Restarts the run with a seed that you enter.")
-        .only(&[outside_lessons]).does(|state| state.ask(Prompt::text(Ask::Seed))),
-    define(Of(Action::Share), "share", "share", &["s"],
+        .offered_if(&[outside_exercise])
+        .does(|state| state.ask(Prompt::text(Ask::Seed))),
+
+    define_action(Action::Share, "share", "share", &["s"],
         "Saves this run to a file and shows its replay token.")
-        .on(&[Lab, Manual, Debrief]).help(RUN, "save and share").only(&[is_built_in])
+        .on(&[Lab, Manual, Debrief])
+        .help(RUN, "save and share")
+        .offered_if(&[is_built_in])
         .does(effects::share_run),
-    define(Of(Action::Taxonomy), "taxonomy", "failure classes", &["T"],
+
+    define_action(Action::Taxonomy, "taxonomy", "failure classes", &["T"],
         "Shows the nine failure classes, how they relate, and which protocols tolerate them.")
-        .group(Looking).on(&[Lab, Manual, Course, Taxonomy, Table, OnCall, Debrief, Design]).global()
-        .help(VIEWS, "failure classes").does(|state| boards::show(state, Action::Taxonomy)),
-    define(Of(Action::Table), "table", "tolerance", &["t"],
+        .group(Looking)
+        .on(&[Lab, Manual, Course, Taxonomy, Table, OnCall, Debrief, Design])
+        .global()
+        .help(VIEWS, "failure classes")
+        .does(|state| boards::show(state, Action::Taxonomy)),
+
+    define_action(Action::Table, "table", "tolerance", &["t"],
         "Shows which protocols tolerate which failure classes, as measured.")
-        .group(Looking).on(&[Lab, Taxonomy, Table]).global().help(VIEWS, "tolerance")
+        .group(Looking)
+        .on(&[Lab, Taxonomy, Table])
+        .global()
+        .help(VIEWS, "tolerance")
         .does(|state| boards::show(state, Action::Table)),
-    define(Of(Action::Lattice), "lattice", "lattice", &["L"],
+
+    define_action(Action::Lattice, "lattice", "lattice", &["L"],
         "Shows which failure classes can simulate which others, with a run as evidence for each.")
-        .group(Looking).on(&[Lab, Taxonomy, Table]).global()
+        .group(Looking)
+        .on(&[Lab, Taxonomy, Table])
+        .global()
         .does(|state| boards::show(state, Action::Lattice)),
-    define(Of(Action::Remedies), "remedies", "mechanism effects", &["R"],
+
+    define_action(Action::Remedies, "remedies", "mechanism effects", &["R"],
         "Measures each mechanism against each failure class, with the mechanism on and off.")
-        .group(Looking).on(&[Lab, Taxonomy, Table]).global()
+        .group(Looking)
+        .on(&[Lab, Taxonomy, Table])
+        .global()
         .does(|state| boards::show(state, Action::Remedies)),
-    define(Of(Action::Palette), "palette", "search", &[":", "/", "ctrl-p"],
+
+    define_action(Action::Palette, "palette", "search", &[":", "/", "ctrl-p"],
         "Finds any lesson, outage, scenario, term or action, or changes a setting: nodes=4.")
-        .on(EVERY_SCREEN).global().takes(effects::search),
-    define(Of(Action::Home), "home", "home screen", &["H"],
+        .on(EVERY_SCREEN)
+        .global()
+        .does_with_command(effects::search),
+
+    define_action(Action::Home, "home", "home screen", &["H"],
         "Goes to the home screen. The run stays open.")
-        .on(EVERY_SCREEN).global().when(&[|it| require(!is_home(it), "This is the home screen.")])
-        .does(|state| (state.place, state.home.selected) = (OpenScreen::Home, 0)),
-    define(Of(Action::Theme), "theme", "next theme", &[], "Switches to the next theme.")
-        .on(EVERY_SCREEN).global().does(effects::next_theme),
-    define(Of(Action::Mouse), "mouse", "mouse", &[],
+        .on(EVERY_SCREEN)
+        .global()
+        .requires(&[outside_home])
+        .does(effects::go_home),
+
+    define_action(Action::Theme, "theme", "next theme", &[],
+        "Switches to the next theme.")
+        .on(EVERY_SCREEN)
+        .global()
+        .does(effects::next_theme),
+
+    define_action(Action::Mouse, "mouse", "mouse", &[],
         "Turns mouse capture off, so that you can select text, or on again.")
-        .on(EVERY_SCREEN).global().does(effects::toggle_mouse),
-    define(Of(Action::Motion), "motion", "motion", &[],
+        .on(EVERY_SCREEN)
+        .global()
+        .does(effects::toggle_mouse),
+
+    define_action(Action::Motion, "motion", "motion", &[],
         "Turns the animation of messages on or off.")
         .does(effects::toggle_motion),
-    define(Of(Action::Back), "back", "leave", &["esc"],
+
+    define_action(Action::Back, "back", "leave", &["esc"],
         "Leaves this view or screen. It never quits.")
-        .on(EVERY_SCREEN).does(common_keys::leave),
-    define(Of(Action::Suspend), "suspend", "suspend", &["ctrl-z"],
+        .on(EVERY_SCREEN)
+        .does(common_keys::leave),
+
+    define_action(Action::Suspend, "suspend", "suspend", &["ctrl-z"],
         "Suspends the program. Run `fg` to resume it.")
-        .on(EVERY_SCREEN).global().does(|state| state.suspend = true),
-    define(Of(Action::Quit), "quit", "quit", &["q"], "Quits. It asks first if work would be lost.")
-        .on(EVERY_SCREEN).global().does(|state| state.quit = true),
-    define(Command::StepBack, "step-back", "back one step", &["backspace"], "Goes back one step.")
-        .on(EVERY_SCREEN).does(common_keys::step_back),
+        .on(EVERY_SCREEN)
+        .global()
+        .does(|state| state.suspend = true),
+
+    define_action(Action::Quit, "quit", "quit", &["q"],
+        "Quits. It asks first if work would be lost.")
+        .on(EVERY_SCREEN)
+        .global()
+        .does(|state| state.quit = true),
+
+    define(Command::StepBack, "step-back", "back one step", &["backspace"],
+        "Goes back one step.")
+        .on(EVERY_SCREEN)
+        .does(common_keys::step_back),
+
     define(Command::OpenLab, "lab", "open the lab", &["F"],
         "Opens the lab, with this screen's run if it has one.")
-        .on(EVERY_SCREEN).does(common_keys::open_lab),
+        .on(EVERY_SCREEN)
+        .does(common_keys::open_lab),
+
     define(Command::Glossary, "terms", "open the glossary", &["G"],
         "Defines the terms on this screen, or any other.")
-        .on(EVERY_SCREEN).does(common_keys::open_glossary),
+        .on(EVERY_SCREEN)
+        .does(common_keys::open_glossary),
 ];

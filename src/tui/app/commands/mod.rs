@@ -32,40 +32,57 @@ pub(crate) struct Definition {
     pub name: Text,
     /// The default keys.
     pub keys: Keys,
+    /// The description in the help and the search.
     pub says: Text,
     /// The section of the lab's reference that describes the command.
     pub group: Group,
     pub scopes: &'static [Scope],
     is_global: bool,
-    help: Option<(Text, Text)>,
-    only: &'static [Requirement],
-    when: &'static [Requirement],
-    effect: Handler,
+    help: Option<HelpEntry>,
+    /// Which kinds of run have the command.
+    offered_if: &'static [Requirement],
+    /// What the command needs at the moment, such as a fault to heal.
+    requires: &'static [Requirement],
+    effect: Effect,
+}
+
+/// Where the first page of the lab's help lists a key.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct HelpEntry {
+    heading: Text,
+    label: Text,
 }
 
 #[derive(Clone, Copy)]
-enum Handler {
-    OfScreen,
+enum Effect {
+    /// The screen that offers the command carries it out.
+    Screen,
     State(fn(&mut State)),
-    StateWith(fn(&mut State, Command)),
+    StateWithCommand(fn(&mut State, Command)),
     Run(fn(&mut Lab)),
-    RunOrSay(fn(&mut Lab) -> Option<String>),
+    RunWithMessage(fn(&mut Lab) -> Option<String>),
 }
 
-const fn define(command: Command, id: Text, name: Text, keys: Keys, says: Text) -> Definition {
+const fn define(
+    command: Command,
+    id: Text,
+    name: Text,
+    keys: Keys,
+    description: Text,
+) -> Definition {
     Definition {
         command,
         id,
         name,
         keys,
-        says,
+        says: description,
         group: Group::Program,
         scopes: &[Scope::Lab],
         is_global: false,
         help: None,
-        only: &[],
-        when: &[],
-        effect: Handler::OfScreen,
+        offered_if: &[],
+        requires: &[],
+        effect: Effect::Screen,
     }
 }
 
@@ -86,36 +103,34 @@ impl Definition {
 
     /// Lists the key on the first page of the lab's help. Neighbours with one label share a row.
     const fn help(self, heading: Text, label: Text) -> Definition {
-        Definition { help: Some((heading, label)), ..self }
+        Definition { help: Some(HelpEntry { heading, label }), ..self }
     }
 
-    /// Says which kinds of run have the command.
-    const fn only(self, only: &'static [Requirement]) -> Definition {
-        Definition { only, ..self }
+    const fn offered_if(self, offered_if: &'static [Requirement]) -> Definition {
+        Definition { offered_if, ..self }
     }
 
-    /// Says what the command needs at the moment, such as a fault to heal.
-    const fn when(self, when: &'static [Requirement]) -> Definition {
-        Definition { when, ..self }
+    const fn requires(self, requires: &'static [Requirement]) -> Definition {
+        Definition { requires, ..self }
     }
 
     const fn does(self, effect: fn(&mut State)) -> Definition {
-        Definition { effect: Handler::State(effect), ..self }
+        Definition { effect: Effect::State(effect), ..self }
     }
 
     /// Like `does`, for an effect that related commands share.
-    const fn takes(self, effect: fn(&mut State, Command)) -> Definition {
-        Definition { effect: Handler::StateWith(effect), ..self }
+    const fn does_with_command(self, effect: fn(&mut State, Command)) -> Definition {
+        Definition { effect: Effect::StateWithCommand(effect), ..self }
     }
 
     /// Like `does`, for an effect on the open run alone.
-    const fn changes(self, effect: fn(&mut Lab)) -> Definition {
-        Definition { effect: Handler::Run(effect), ..self }
+    const fn changes_run(self, effect: fn(&mut Lab)) -> Definition {
+        Definition { effect: Effect::Run(effect), ..self }
     }
 
-    /// Like `changes`, for an effect that may have a message for the user.
-    const fn tries(self, effect: fn(&mut Lab) -> Option<String>) -> Definition {
-        Definition { effect: Handler::RunOrSay(effect), ..self }
+    /// Like `changes_run`, for an effect that may have a message for the user.
+    const fn tries_on_run(self, effect: fn(&mut Lab) -> Option<String>) -> Definition {
+        Definition { effect: Effect::RunWithMessage(effect), ..self }
     }
 }
 
@@ -127,20 +142,20 @@ impl Command {
 
     /// Lists the commands that the help and the search offer.
     pub fn advertised() -> impl Iterator<Item = &'static Definition> {
-        Command::definitions().filter(|it| it.command.current() == it.command)
+        Command::definitions()
+            .filter(|definition| definition.command.current() == definition.command)
     }
 
     /// Finds a command by a name that a keymap file may use.
     pub fn find(name: &str) -> Option<Command> {
         let name = action::current_name(name);
-        Some(
-            Command::definitions()
-                .find(|it| it.id == name || action::plain(it.name) == name)?
-                .command,
-        )
+        Command::definitions()
+            .find(|definition| definition.id == name || action::plain(definition.name) == name)
+            .map(|definition| definition.command)
     }
 
-    /// Returns the definition. A choice from a menu or the search has that of the key that lists it.
+    /// Returns the definition. A choice from a menu or the search shares that of the command which
+    /// opens the list.
     pub fn definition(self) -> &'static Definition {
         let command = match self {
             Command::Action(Action::Class('1'..='9')) => self,
@@ -150,7 +165,9 @@ impl Command {
             }
             _ => self,
         };
-        Command::definitions().find(|it| it.command == command).expect("every command is defined")
+        Command::definitions()
+            .find(|definition| definition.command == command)
+            .expect("every command is defined")
     }
 
     pub fn applies_in(self, scope: Scope) -> bool {
@@ -163,31 +180,34 @@ impl Command {
 
     /// Returns why the command is unavailable on the home screen or with the open run, if it is.
     pub fn unavailable_reason(self, context: &Context<'_>) -> Option<Text> {
-        let Definition { only, when, effect, .. } = self.definition();
-        match (self, effect) {
-            (Command::Action(Action::Class(digit) | Action::Inject(digit, _)), _)
-                if action::classes(digit).next().is_none() =>
-            {
-                Some("There is no such failure class.")
-            }
-            (_, Handler::OfScreen) => {
-                conditions::lesson(context).is_none_or(|it| !it.offers(self)).then_some(NOT_HERE)
-            }
-            _ => only.iter().chain(*when).find_map(|holds| holds(context).err()),
+        if let Command::Action(Action::Class(digit) | Action::Inject(digit, _)) = self
+            && action::classes(digit).next().is_none()
+        {
+            return Some("There is no such failure class.");
         }
+
+        let definition = self.definition();
+        if matches!(definition.effect, Effect::Screen) {
+            let exercise = conditions::exercise(context);
+            let is_offered = exercise.is_some_and(|exercise| exercise.offers(self));
+            return if is_offered { None } else { Some(NOT_HERE) };
+        }
+
+        let mut requirements = definition.offered_if.iter().chain(definition.requires);
+        requirements.find_map(|check| check(context).err())
     }
 
     /// Carries out a command that is available, and that the screen in front has not taken.
     pub(super) fn run(self, state: &mut State) {
         match self.definition().effect {
-            Handler::OfScreen => _ = drive_lesson::perform(state, self),
-            Handler::State(effect) => effect(state),
-            Handler::StateWith(effect) => effect(state, self),
-            Handler::Run(effect) => effects::change_run(state, &|lab| {
+            Effect::Screen => _ = drive_lesson::perform(state, self),
+            Effect::State(effect) => effect(state),
+            Effect::StateWithCommand(effect) => effect(state, self),
+            Effect::Run(effect) => effects::change_run(state, &|lab| {
                 effect(lab);
                 None
             }),
-            Handler::RunOrSay(effect) => effects::change_run(state, &effect),
+            Effect::RunWithMessage(effect) => effects::change_run(state, &effect),
         }
     }
 }
@@ -195,41 +215,56 @@ impl Command {
 impl Context<'_> {
     /// Returns why a command does not work on the screen in front, or `None` if it does.
     pub fn refusal(&self, command: Command) -> Option<Text> {
-        let is_offered = || {
-            command.is_contextual() || self.offers().iter().any(|it| it.commands.contains(&command))
-        };
         match self.front {
-            Front::Manual(lab) if command.is_global() || is_offered() => {
-                let usual =
-                    || command.unavailable_reason(self).filter(|_| command != Command::OPEN);
-                manual_offers::refusal(lab, command).or_else(usual)
+            Front::Manual(lab) if command.is_global() || self.is_offered(command) => {
+                let manual_refusal = manual_offers::refusal(lab, command);
+                // Manual mode has its own use for Enter, so the lab's conditions do not apply.
+                if command == Command::OPEN {
+                    return manual_refusal;
+                }
+                manual_refusal.or_else(|| command.unavailable_reason(self))
             }
             Front::Board(_) | Front::Screen(_) | Front::Manual(_) => {
-                let works =
-                    command.applies_in(self.front.scope()) && (command.is_global() || is_offered());
-                (!works).then_some(NOT_HERE)
+                let works = command.applies_in(self.front.scope())
+                    && (command.is_global() || self.is_offered(command));
+                if works { None } else { Some(NOT_HERE) }
             }
             // These list only what they have a use for.
-            Front::Incident(_) | Front::Explanation(_) if is_offered() => None,
+            Front::Incident(_) | Front::Explanation(_) if self.is_offered(command) => None,
             _ => command.unavailable_reason(self),
         }
     }
 
+    /// Returns whether the screen in front lists the command, or it is one that every screen has.
+    fn is_offered(&self, command: Command) -> bool {
+        command.is_contextual()
+            || self.offers().iter().any(|offer| offer.commands.contains(&command))
+    }
+
     /// Lists the keys that this kind of run has in the lab, under their headings.
     pub fn lab_offers(&self) -> [(Text, Vec<Offer>); 4] {
-        let all: Vec<_> =
-            lab::LAB.iter().filter(|it| it.only.iter().all(|holds| holds(self).is_ok())).collect();
-        lab::HEADINGS.map(|heading| {
-            let offers = all.chunk_by(|a, b| a.help == b.help).filter_map(|related| {
-                let (_, label) = related[0].help.filter(|it| it.0 == heading)?;
-                let returns_to_talk =
-                    self.presenter.is_some() && related[0].command == Action::Again.into();
-                let label = if returns_to_talk { "back to the talk" } else { label };
-                let commands = related.iter().map(|it| it.command).collect();
-                Some(Offer { commands, label, says: related[0].says })
+        let offered: Vec<&Definition> = lab::LAB
+            .iter()
+            .filter(|definition| definition.offered_if.iter().all(|check| check(self).is_ok()))
+            .collect();
+        lab::HEADINGS.map(|heading| (heading, self.offers_under(heading, &offered)))
+    }
+
+    /// Lists the rows under one heading of the help. Neighbours with the same label share a row.
+    fn offers_under(&self, heading: Text, definitions: &[&Definition]) -> Vec<Offer> {
+        let mut offers = Vec::new();
+        for row in definitions.chunk_by(|left, right| left.help == right.help) {
+            let first = row[0];
+            let Some(help) = first.help.filter(|help| help.heading == heading) else { continue };
+
+            let returns_to_talk = self.presenter.is_some() && first.command == Action::Again.into();
+            offers.push(Offer {
+                commands: row.iter().map(|definition| definition.command).collect(),
+                label: if returns_to_talk { "back to the talk" } else { help.label },
+                says: first.says,
             });
-            (heading, offers.collect())
-        })
+        }
+        offers
     }
 }
 
