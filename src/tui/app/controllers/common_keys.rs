@@ -14,7 +14,9 @@ use crate::tui::screen_context::OpenScreen;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Request;
 use crate::tui::views::view_inputs::{Pane, Selection};
-use crate::tui::{app, slide};
+use crate::tui::{app, incident, slide};
+
+const LAB_CLOSED: &str = "The lab is closed until you have answered.";
 
 pub(crate) fn perform(state: &mut State, command: Command) {
     if matches!(state.overlay(), Some(Overlay::Help(_))) {
@@ -23,15 +25,26 @@ pub(crate) fn perform(state: &mut State, command: Command) {
             return;
         }
     }
+
     if !state.has_overlay() {
-        let requests = state.with_screen(|screen, context| screen.handle(command, context));
-        if let Some(requests) = requests.flatten() {
-            return state.serve(requests);
-        } else if state.screen().is_none() && drive_lesson::perform(state, command) {
+        let is_handled = offer_to_screen_or_exercise(state, command);
+        if is_handled {
             return;
         }
     }
+
     command.run(state);
+}
+
+/// Returns whether the screen that is shown, or else the open exercise, has dealt with the command.
+fn offer_to_screen_or_exercise(state: &mut State, command: Command) -> bool {
+    if state.screen().is_none() {
+        return drive_lesson::perform(state, command);
+    }
+    let response = state.with_screen(|screen, context| screen.handle(command, context));
+    let Some(requests) = response.flatten() else { return false };
+    state.serve(requests);
+    true
 }
 
 pub(crate) fn open_glossary(state: &mut State) {
@@ -53,9 +66,11 @@ pub(crate) fn leave(state: &mut State) {
 }
 
 fn leave_home(state: &mut State) {
-    if open_home_selection::back(state) {
+    let has_left_list = open_home_selection::back(state);
+    if has_left_list {
         return;
     }
+
     if state.lab.is_some() || state.app().top().is_some() {
         state.place = OpenScreen::Lab;
     } else if state.is_presenting() {
@@ -73,11 +88,21 @@ fn leave_view(state: &mut State) {
     if is_manual {
         lab.event = None;
     }
-    if lab.close_comparison() || lab.watcher.take().is_some() {
+
+    if lab.is_comparing() {
+        lab.close_comparison();
         return;
     }
-    if std::mem::take(&mut lab.is_inspecting) && lab.zoomed {
-        (lab.details, lab.zoomed, lab.focus) = (false, false, Pane::Grid);
+    if lab.viewpoint().is_some() {
+        lab.watcher = None;
+        return;
+    }
+
+    let was_inspecting = std::mem::take(&mut lab.is_inspecting);
+    if was_inspecting && lab.zoomed {
+        lab.details = false;
+        lab.zoomed = false;
+        lab.focus = Pane::Grid;
     } else if lab.zoomed {
         lab.zoomed = false;
     } else if lab.details && lab.event.is_none() && lab.focus == Pane::Grid {
@@ -89,7 +114,8 @@ fn leave_view(state: &mut State) {
     } else if lab.focus != Pane::Grid {
         lab.focus = Pane::Grid;
     } else if lab.has_own_selection() {
-        (lab.aim, lab.mark) = (Selection::Nothing, None);
+        lab.aim = Selection::Nothing;
+        lab.mark = None;
         let key = state.keymap.key(Action::Back);
         state.say(format!("The target is reset. Press {key} again to leave."));
     } else {
@@ -99,38 +125,47 @@ fn leave_view(state: &mut State) {
 
 /// Returns to where the run was opened from.
 fn leave_run(state: &mut State) {
+    let lab = state.lab.as_deref();
     if state.is_presenting() {
         navigate_talk::resume(state);
-    } else if state.lab.as_ref().is_some_and(|lab| lab.incident.is_parked()) {
+    } else if lab.is_some_and(|lab| lab.incident.is_parked()) {
         return_to_incident(state);
-    } else if state.lab.as_ref().is_some_and(|lab| lab.has_earlier()) {
+    } else if lab.is_some_and(Lab::has_earlier) {
         what_if::return_to_earlier_run(state);
     } else if state.app().top().is_some() {
         state.discard_run(State::reveal_screen);
     } else {
-        state.serve(vec![Request::Home]);
-        let is_done = |lab: &Lab| {
-            lab.has_reached_goal() || lab.leading_lesson().is_some_and(LessonController::is_over)
-        };
-        if state.lab.as_deref().is_some_and(is_done) {
-            return;
-        }
-        state.say(if state.home.is_in_list() {
-            "The run is paused. The home screen offers to resume it."
-        } else {
-            "The run is paused. Press Esc or Enter to return to it."
-        });
+        return_home(state);
     }
 }
 
-pub(crate) fn step_back(state: &mut State) {
-    if !state.has_overlay()
-        && open_explanation::jump_to_steepest_rise(state, Action::PreviousMilestone)
-    {
+/// Shows the home screen, and says how to resume the run unless it is finished.
+fn return_home(state: &mut State) {
+    state.serve(vec![Request::Home]);
+
+    let is_finished = state.lab.as_deref().is_some_and(|lab| {
+        lab.has_reached_goal() || lab.leading_lesson().is_some_and(LessonController::is_over)
+    });
+    if is_finished {
         return;
     }
+    state.say(if state.home.is_in_list() {
+        "The run is paused. The home screen offers to resume it."
+    } else {
+        "The run is paused. Press Esc or Enter to return to it."
+    });
+}
+
+pub(crate) fn step_back(state: &mut State) {
+    if state.has_overlay() {
+        return app::update(state, Action::Back);
+    }
+    let has_undone_jump = open_explanation::jump_back(state);
+    if has_undone_jump {
+        return;
+    }
+
     let action = match state.front() {
-        _ if state.has_overlay() => Action::Back,
         Front::Home if !state.context().is_in_home_list => {
             return state.say("This is the home screen.");
         }
@@ -153,7 +188,7 @@ pub(crate) fn open_lab(state: &mut State) {
     match state.front() {
         Front::Home => open_home_selection::open_lab(state),
         Front::Manual(_) => app::perform(state, Command::Manual),
-        Front::Screen(screen) if !screen.allows_lab() => state.say(NOT_NOW),
+        Front::Screen(screen) if !screen.allows_lab() => state.say(LAB_CLOSED),
         Front::Screen(_) if state.lab.is_some() => state.serve(vec![Request::Close]),
         Front::Screen(_) => {
             state.open_running_cluster();
@@ -166,29 +201,35 @@ pub(crate) fn open_lab(state: &mut State) {
             // In an exercise, the explanation is two steps from the lab.
             drive_lesson::perform(state, Command::OpenLab);
         }
-        Front::Exercise(..) => state.say(NOT_NOW),
+        Front::Exercise(..) => state.say(LAB_CLOSED),
         Front::Slide(..) => navigate_talk::open_cluster(state),
         Front::Incident(_) => leave_incident(state),
         Front::Lab(lab) if lab.shows_only_overview() => {
-            if !navigate_talk::open_next_run(state) {
+            let has_opened_run = navigate_talk::open_next_run(state);
+            if !has_opened_run {
                 state.say("This is the lab.");
             }
         }
-        Front::Lab(_) => state.lab.iter_mut().for_each(|lab| lab.show_overview()),
+        Front::Lab(_) => {
+            if let Some(lab) = &mut state.lab {
+                lab.show_overview();
+            }
+        }
     }
 }
-
-const NOT_NOW: &str = "The lab is closed until you have answered.";
 
 /// Shows the incident's run as the service graph that it is.
 fn leave_incident(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
-    if !lab.catch_up_with_story() {
-        return state.say(crate::tui::incident::BEHIND);
+    let has_caught_up = lab.catch_up_with_story();
+    if !has_caught_up {
+        return state.say(incident::BEHIND);
     }
+
     lab.park_incident();
     lab.running = false;
     lab.refresh();
+
     let back = state.keymap.key(Action::Back);
     state.say(format!("Here, one second is one minute of the outage. {back} returns to it."));
 }

@@ -11,21 +11,34 @@ const LINK: &str = "design";
 /// Opens what a URL fragment such as `design` or `design-zones` names. Returns `None` if the
 /// fragment is about something else, and an error message if there is no such brief.
 pub fn open_link(state: &mut State, fragment: &str) -> Option<Result<(), String>> {
-    let brief = match fragment.strip_prefix(LINK)? {
-        "" => Ok(None),
-        rest => design::find(rest.strip_prefix('-')?).map(Some),
+    let suffix = fragment.strip_prefix(LINK)?;
+    let brief = if suffix.is_empty() {
+        None
+    } else {
+        let name = suffix.strip_prefix('-')?;
+        match design::find(name) {
+            Ok(brief) => Some(brief),
+            Err(reason) => return Some(Err(reason)),
+        }
     };
-    Some(brief.map(|brief| state.discard_run(move |state| open(state, brief))))
+
+    state.discard_run(move |state| open(state, brief));
+    Some(Ok(()))
 }
 
 /// Opens a brief, or else the list of briefs.
 pub(crate) fn open(state: &mut State, brief: Option<&Brief>) {
     if let Some(designer) = state.app_mut().top_as_mut::<Designer>() {
         // Keep the designs that the learner has begun.
-        brief.inspect(|it| designer.show(it));
+        if let Some(brief) = brief {
+            designer.show(brief);
+        }
         return state.reveal_screen();
     }
-    let (saved, damage) = state.options.progress(PROGRESS_NAME);
+
+    let (saved, read_error) = state.options.progress(PROGRESS_NAME);
     state.open_screen(Designer::new(brief, saved));
-    damage.into_iter().for_each(|it| state.say(it));
+    if let Some(message) = read_error {
+        state.say(message);
+    }
 }

@@ -1,13 +1,19 @@
 //! Opens lessons, passes input to them and saves progress.
 
+use std::sync::Arc;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::{
+    exam, load_user_lessons, on_call, open_explanation, run_spaced_review, shown_exercise,
+    shown_exercise_mut,
+};
 use crate::lab::Session;
+use crate::lessons::course::CourseLesson;
 use crate::lessons::course::player::Player;
 use crate::lessons::setback::Setback;
 use crate::lessons::{Exercise, Input, Lesson, LessonProgress, Tutor};
-use crate::tui::app::controllers;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::background::Background;
 use crate::tui::course::LessonScreen;
@@ -31,56 +37,81 @@ const STOPPED: &str = "Stopped. Your place in the lesson is saved.";
 /// Opens a lesson at its saved position, or shows why it cannot be opened. An exam that has been taken
 /// opens at its result.
 pub fn open(state: &mut State, name: &str) {
-    if name != lessons::EXAM || !controllers::exam::show_saved_result(state) {
-        resume(state, name);
+    if name == lessons::EXAM {
+        let has_result = exam::show_saved_result(state);
+        if has_result {
+            return;
+        }
     }
+    resume(state, name);
 }
 
 pub(super) fn resume(state: &mut State, name: &str) {
-    let (own, wrong) = match controllers::load_user_lessons::find(state, name) {
-        Some(own) => (own.lesson.clone(), own.wrong.clone()),
-        None => (None, None),
-    };
-    let lesson = match (own, lessons::find(name)) {
+    let user_file = load_user_lessons::find(state, name);
+    let user_lesson = user_file.and_then(|file| file.lesson.clone());
+    let file_error = user_file.and_then(|file| file.wrong.clone());
+    let lesson = match (user_lesson, lessons::find(name)) {
         (Some(lesson), _) | (None, Some(Ok(lesson))) => lesson,
         (None, Some(Err(report))) => return state.say(report.to_string()),
         (None, None) => {
-            return state.say(wrong.unwrap_or_else(|| format!("there is no lesson `{name}`")));
+            return state.say(file_error.unwrap_or_else(|| format!("there is no lesson `{name}`")));
         }
     };
-    let mut kept = state.progress(name);
-    if let Some(course_lesson) = lesson.course_lesson() {
-        let player = Player::resume_with(course_lesson, kept, state.app().meter());
-        if player.meter.has_stopped() {
-            return state.say(STOPPED);
-        }
-        let setback = Setback::of_player(&player);
-        let mut screen = LessonScreen::new(name.to_owned(), player);
-        screen.file_error = wrong;
-        state.replace_run(screen);
-        return report_setback(state, setback);
+
+    match lesson.course_lesson() {
+        Some(course_lesson) => resume_course_lesson(state, name, course_lesson, file_error),
+        None => resume_exercise(state, name, lesson, file_error),
     }
+}
+
+fn resume_course_lesson(
+    state: &mut State,
+    name: &str,
+    lesson: Arc<CourseLesson>,
+    file_error: Option<String>,
+) {
+    let progress = state.progress(name);
+    let player = Player::resume_with(lesson, progress, state.app().meter());
+    if player.meter.has_stopped() {
+        return state.say(STOPPED);
+    }
+    let setback = Setback::of_player(&player);
+
+    let mut screen = LessonScreen::new(name.to_owned(), player);
+    screen.file_error = file_error;
+    state.replace_run(screen);
+    report_setback(state, setback);
+}
+
+fn resume_exercise(state: &mut State, name: &str, lesson: Lesson, file_error: Option<String>) {
+    let mut progress = state.progress(name);
     if name == lessons::EXAM {
-        kept.add_salt(controllers::exam::random(state));
+        progress.add_salt(exam::random_salt(state));
     }
-    let Some((tutor, session)) = resume_tutor(state, lesson, kept.clone()) else {
+    let Some((tutor, session)) = resume_tutor(state, lesson, progress.clone()) else {
         return state.say(STOPPED);
     };
-    let setback = Setback::of_tutor(&tutor, &kept);
-    let mut controller = LessonController::new(name.to_owned(), tutor);
-    controller.file_error = wrong;
+    let setback = Setback::of_tutor(&tutor, &progress);
+
+    let mut exercise = LessonController::new(name.to_owned(), tutor);
+    exercise.file_error = file_error;
     let mut lab = Lab::new(session, home::file_stem(name).to_owned());
-    lab.guide = Some(Box::new(controller));
+    lab.guide = Some(Box::new(exercise));
     lab.reset_view();
     state.open_run(lab);
+
     ask_for_a_reason(state);
     report_setback(state, setback);
 }
 
 /// Returns `None` if the learner stops waiting. The exam simulates all its questions when it opens.
-fn resume_tutor(state: &State, lesson: Lesson, kept: LessonProgress) -> Option<(Tutor, Session)> {
+fn resume_tutor(
+    state: &State,
+    lesson: Lesson,
+    progress: LessonProgress,
+) -> Option<(Tutor, Session)> {
     let meter = state.app().meter();
-    let mut resuming = Background::start(move || Tutor::resume(lesson.clone(), kept.clone()));
+    let mut resuming = Background::start(move || Tutor::resume(lesson.clone(), progress.clone()));
     while !meter.must_stop() {
         if let Some(resumed) = resuming.poll() {
             return Some(resumed);
@@ -106,72 +137,101 @@ fn report_setback(state: &mut State, setback: Option<Setback>) {
 /// Handles a key press that has a meaning on the open lesson's current page. Returns whether the
 /// key was consumed.
 pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
-    let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise()) else { return false };
+    let Some(exercise) = shown_exercise(state) else { return false };
     let key: Key = key.into();
-    if let Some(input) = lesson.choice_for_key(key.code).filter(|_| !key.held.control) {
-        step(state, input);
+    if !key.held.control
+        && let Some(choice) = exercise.choice_for_key(key.code)
+    {
+        step(state, choice);
         return true;
     }
-    // Letters such as `j` always select a node, because the arrows may be needed to scroll.
-    let selects = |it: &Command| UP_DOWN.contains(it) && matches!(key.code, Code::Char(_));
-    let shared = state.keymap.dialog_command(Scope::Lab, key).filter(|it| !selects(it));
-    let own = state.keymap.commands(Scope::Exercise, key).map(Command::current);
-    let commands: Vec<Command> = own.chain(shared).collect();
-    commands.into_iter().any(|command| perform(state, command))
+
+    for command in commands_for_key(state, key) {
+        let is_handled = perform(state, command);
+        if is_handled {
+            return true;
+        }
+    }
+    false
+}
+
+/// Lists what a key may mean in an exercise: the exercise's own commands, and then the lab's.
+fn commands_for_key(state: &State, key: Key) -> Vec<Command> {
+    let mut commands: Vec<Command> =
+        state.keymap.commands(Scope::Exercise, key).map(Command::current).collect();
+    if let Some(lab_command) = state.keymap.dialog_command(Scope::Lab, key) {
+        // Letters such as `j` always select a node, because the arrows may be needed to scroll.
+        let selects_node = UP_DOWN.contains(&lab_command) && matches!(key.code, Code::Char(_));
+        if !selects_node {
+            commands.push(lab_command);
+        }
+    }
+    commands
 }
 
 /// Carries out a command, if the open lesson's current page has a use for it. Returns whether it
 /// had.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let Some(lab) = state.shown_lab() else { return false };
-    let Some(lesson) = lab.exercise() else { return false };
-    let count = exercise::blocks::open_choices(&lesson.page.blocks).len();
+    let Some(exercise) = lab.exercise() else { return false };
     match command {
-        Command::OPEN if let Some(index) = lesson.selected => choose(state, index),
-        _ if let Some(input) = lesson.input_for(command) => step(state, input),
-        _ if !lesson.leads() => return false,
-        Command::Action(Action::Run) if lesson.attempt().is_some_and(Attempt::has_result) => {
+        Command::OPEN if let Some(index) = exercise.selected => choose(state, index),
+        _ if let Some(input) = exercise.input_for(command) => step(state, input),
+        _ if !exercise.leads() => return false,
+        Command::Action(Action::Run) if exercise.attempt().is_some_and(Attempt::has_result) => {
             lab.replay_attempt();
         }
-        Command::OPEN if lesson.has_missed_goal(lab.session()) && lesson.locked().is_some() => {
+        Command::OPEN if exercise.has_missed_goal(lab.session()) && exercise.locked().is_some() => {
             step(state, Input::Restart);
             perform(state, Command::Hint);
         }
-        Command::OPEN if lesson.offers(Command::Hint) => step(state, Input::Hint),
-        Command::SkipTask if !lesson.offers(command) => return false,
-        Command::SkipTask if let Some(next) = lesson.after_skipping() => open(state, next),
-        Command::OpenIncident if let Some(name) = lesson.incident() => {
+        Command::OPEN if exercise.offers(Command::Hint) => step(state, Input::Hint),
+        Command::SkipTask if !exercise.offers(command) => return false,
+        Command::SkipTask if let Some(next) = exercise.after_skipping() => open(state, next),
+        Command::OpenIncident if let Some(name) = exercise.incident() => {
             let start = builtin_content::open_incident(name);
             state.open_or_report(start);
         }
-        Command::Practise if lesson.exercise().is_some() => {
-            let name = lesson.name.clone();
+        Command::Practise if exercise.exercise().is_some() => {
+            let name = exercise.name.clone();
             practise(state, &name);
         }
         Command::Glossary => {
-            let glossary = GlossaryOverlay::of(&lesson.page);
+            let glossary = GlossaryOverlay::of(&exercise.page);
             state.cover(Overlay::Glossary(glossary));
         }
-        Command::UP | Command::LEFT if count > 0 && hidden_rows(state) == 0 => {
-            select(state, -1, count);
+        _ => {
+            let choice_count = exercise::blocks::open_choices(&exercise.page.blocks).len();
+            return select_or_scroll(state, command, choice_count);
         }
-        Command::DOWN | Command::RIGHT if count > 0 && hidden_rows(state) == 0 => {
-            select(state, 1, count);
-        }
-        Command::UP => return scroll(state, -1),
-        Command::DOWN => return scroll(state, 1),
-        Command::PAGE_UP => return scroll(state, -PAGE_ROWS),
-        Command::PAGE_DOWN => return scroll(state, PAGE_ROWS),
-        _ => return false,
     }
     true
+}
+
+/// Selects one of the page's choices if the page fits on the screen, and otherwise scrolls it.
+/// Returns whether the command did either.
+fn select_or_scroll(state: &mut State, command: Command, choice_count: usize) -> bool {
+    let is_arrow = matches!(command, Command::UP | Command::DOWN | Command::LEFT | Command::RIGHT);
+    if is_arrow && choice_count > 0 && hidden_rows(state) == 0 {
+        let offset = if matches!(command, Command::UP | Command::LEFT) { -1 } else { 1 };
+        move_selection(state, offset, choice_count);
+        return true;
+    }
+
+    match command {
+        Command::UP => scroll(state, -1),
+        Command::DOWN => scroll(state, 1),
+        Command::PAGE_UP => scroll(state, -PAGE_ROWS),
+        Command::PAGE_DOWN => scroll(state, PAGE_ROWS),
+        _ => false,
+    }
 }
 
 /// Opens the case or the brief that goes with a lesson.
 pub(in crate::tui) fn practise(state: &mut State, lesson: &str) {
     match lessons::exercise_after(lesson) {
-        Some(Exercise::OnCall) => controllers::on_call::open_after(state, lesson),
-        Some(Exercise::Brief(it)) => controllers::design::open(state, design::find(it).ok()),
+        Some(Exercise::OnCall) => on_call::open_after(state, lesson),
+        Some(Exercise::Brief(name)) => super::design::open(state, design::find(name).ok()),
         None => {}
     }
 }
@@ -179,152 +239,184 @@ pub(in crate::tui) fn practise(state: &mut State, lesson: &str) {
 /// Scrolls the lesson page by `rows`. Returns `false` if no lesson is open or its page fits on the
 /// screen.
 pub(crate) fn scroll(state: &mut State, rows: isize) -> bool {
-    let hidden = hidden_rows(state);
-    let lesson = state.shown_lab().and_then(|lab| lab.exercise_mut()).filter(|_| hidden > 0);
-    lesson.map(|lesson| lesson.scroll = scroll::by(lesson.scroll, rows, hidden)).is_some()
+    let max_scroll = hidden_rows(state);
+    if max_scroll == 0 {
+        return false;
+    }
+    let Some(exercise) = shown_exercise_mut(state) else { return false };
+    exercise.scroll = scroll::by(exercise.scroll, rows, max_scroll);
+    true
 }
 
 /// Returns how many rows of the lesson's page do not fit on the screen.
 pub(crate) fn hidden_rows(state: &State) -> usize {
     let Some(lab) = state.lab.as_deref() else { return 0 };
-    let Some(lesson) = lab.leading_lesson() else { return 0 };
+    let Some(exercise) = lab.leading_lesson() else { return 0 };
+
+    // Draw the page off screen to measure it.
     let context = state.context();
-    let mut buf = Buffer::empty(Rect::new(0, 0, context.size.0, context.size.1));
-    exercise::screen::draw(&context, lab, lesson, buf.area, &mut buf, &mut Drawn::default())
-        .hidden_rows
+    let (width, height) = context.size;
+    let area = Rect::new(0, 0, width, height);
+    let mut buffer = Buffer::empty(area);
+    let page =
+        exercise::screen::draw(&context, lab, exercise, area, &mut buffer, &mut Drawn::default());
+    page.hidden_rows
 }
 
 /// Passes a learner's input to the open lesson and saves their progress.
 pub fn step(state: &mut State, input: Input) {
-    let is_explained = matches!(state.overlay(), Some(Overlay::Why));
-    let Some(lab) = state.shown_lab() else { return };
-    let Some(lesson) = lab.exercise() else { return };
-    match lesson.attempt().map(|attempt| attempt.phase) {
-        _ if input != Input::Next => {}
-        Some(Phase::Playing) => {
-            let wait = lesson.first();
-            return state.say(wait);
+    let Some(exercise) = shown_exercise(state) else { return };
+    match input {
+        Input::Next => go_on(state),
+        Input::Restart if exercise.is_over() && exercise.review.is_none() => {
+            let name = exercise.name.clone();
+            open(state, &name);
         }
+        _ => pass_to_tutor(state, input),
+    }
+}
+
+/// Handles `Input::Next`, which may lead out of the exercise or to a task's explanation.
+fn go_on(state: &mut State) {
+    let Some(exercise) = shown_exercise(state) else { return };
+
+    match exercise.attempt().map(|attempt| attempt.phase) {
+        Some(Phase::Playing) => return state.say(exercise.first()),
         Some(Phase::Missed) => return step(state, Input::Restart),
-        Some(Phase::Reached) if is_explained => {
+        Some(Phase::Reached) if open_explanation::is_open(state) => {
             state.clear_overlay();
-            return pass_on(state, input);
+            return pass_to_tutor(state, Input::Next);
         }
-        Some(Phase::Reached) if lesson.task_explanation().is_some() => {
-            return controllers::open_explanation::open_on_goal(state);
+        Some(Phase::Reached) if exercise.task_explanation().is_some() => {
+            return open_explanation::open_on_goal(state);
         }
         _ => {}
     }
-    if input == Input::Next && lesson.tutor().is_reviewed() && lesson.review.is_some() {
-        return controllers::run_spaced_review::finish_question(state);
+
+    if exercise.tutor().is_reviewed() && exercise.review.is_some() {
+        return run_spaced_review::finish_question(state);
     }
-    if input == Input::Next && lesson.is_over() && lesson.leads_to_case {
-        return controllers::on_call::open(state, None, None);
+    if exercise.is_over() && exercise.leads_to_case {
+        return on_call::open(state, None, None);
     }
-    if let Some(next) = lesson.next_lesson().filter(|_| input == Input::Next) {
-        let next = next.to_owned();
-        return open(state, &next);
+    if let Some(next_lesson) = exercise.next_lesson().map(str::to_owned) {
+        return open(state, &next_lesson);
     }
-    if input == Input::Restart && lesson.is_over() && lesson.review.is_none() {
-        let name = lesson.name.clone();
-        return open(state, &name);
+
+    let has_opened_case = exam::open_case(state);
+    if !has_opened_case {
+        pass_to_tutor(state, Input::Next);
     }
-    if input == Input::Next && controllers::exam::open_case(state) {
-        return;
-    }
-    pass_on(state, input);
 }
 
 /// Gives the input to the tutor, and shows its answer.
-fn pass_on(state: &mut State, input: Input) {
+fn pass_to_tutor(state: &mut State, input: Input) {
     let Some(lab) = state.shown_lab() else { return };
-    let refused = lab.step_lesson(input);
-    let is_over = lab.exercise().is_some_and(|lesson| lesson.tutor().is_over());
+    let refusal = lab.step_lesson(input);
+    let is_over = lab.exercise().is_some_and(|exercise| exercise.tutor().is_over());
+
     save_progress(state);
     if is_over {
         // Clear the home screen's cached list, so that it is rebuilt with this lesson marked as
         // done.
         state.home.listed = None;
-        controllers::exam::show_new_result(state);
+        exam::show_new_result(state);
     }
-    if let Some(refused) = refused {
-        state.say(refused);
+
+    if let Some(reason) = refusal {
+        state.say(reason);
     }
     ask_for_a_reason(state);
 }
 
 /// Saves a task as soon as it is solved, because the learner may leave without its explanation.
 pub(in crate::tui::app) fn save_if_solved(state: &mut State) {
-    let lesson = state.lab.as_mut().and_then(|lab| lab.exercise_mut());
-    if lesson.is_some_and(|lesson| lesson.pass_if_solved()) {
+    let Some(exercise) = state.lab.as_deref_mut().and_then(Lab::exercise_mut) else { return };
+    let has_just_passed = exercise.pass_if_solved();
+    if has_just_passed {
         save_progress(state);
         state.home.listed = None;
     }
 }
 
-/// Saves the learner's progress.
+/// Saves the learner's progress, except in a review. The same error is not reported twice in a row.
 fn save_progress(state: &mut State) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
-    let lesson = lab.exercise().filter(|controller| controller.review.is_none());
-    let progress = lesson.map(|controller| controller.tutor().progress(lab.session()));
-    let Some((controller, progress)) = lab.exercise_mut().zip(progress) else { return };
-    let before = controller.save_error.take();
-    controller.save_error = (state.options.keep)(&controller.name, &progress).err();
-    if let Some(why) = controller.save_error.clone().filter(|_| controller.save_error != before) {
-        state.say(why);
+    let Some(exercise) = lab.exercise() else { return };
+    if exercise.review.is_some() {
+        return;
+    }
+
+    let progress = exercise.tutor().progress(lab.session());
+    let error = (state.options.keep)(&exercise.name, &progress).err();
+
+    let Some(exercise) = lab.exercise_mut() else { return };
+    let is_repeated = exercise.save_error == error;
+    exercise.save_error.clone_from(&error);
+    if !is_repeated && let Some(message) = error {
+        state.say(message);
     }
 }
 
 /// Reloads the open lesson after its file has changed, if it is one of the user's own lessons.
 pub(crate) fn reload(state: &mut State) {
-    let open = state
-        .app()
-        .top_as::<LessonScreen>()
-        .and_then(|it| controllers::load_user_lessons::find(state, &it.name));
-    let edited =
-        open.map(|own| (own.lesson.as_ref().and_then(Lesson::course_lesson), own.wrong.clone()));
-    if let Some(((course_lesson, wrong), screen)) =
-        edited.zip(state.app_mut().top_as_mut::<LessonScreen>())
-    {
-        screen.file_error = wrong;
-        course_lesson.into_iter().for_each(|course_lesson| screen.revise(course_lesson));
+    reload_course_lesson(state);
+    reload_exercise(state);
+}
+
+fn reload_course_lesson(state: &mut State) {
+    let Some(screen) = state.app().top_as::<LessonScreen>() else { return };
+    let Some(file) = load_user_lessons::find(state, &screen.name) else { return };
+    let revised_lesson = file.lesson.as_ref().and_then(Lesson::course_lesson);
+    let file_error = file.wrong.clone();
+
+    let Some(screen) = state.app_mut().top_as_mut::<LessonScreen>() else { return };
+    screen.file_error = file_error;
+    if let Some(lesson) = revised_lesson {
+        screen.revise(lesson);
     }
+}
+
+fn reload_exercise(state: &mut State) {
+    let user_lessons = &state.own;
     let Some(lab) = &mut state.lab else { return };
-    let Some(controller) = lab.exercise_mut() else { return };
-    let Some(own) = state.own.iter().find(|own| own.name() == controller.name) else { return };
-    controller.file_error.clone_from(&own.wrong);
-    let changed = own.lesson.as_ref().filter(|lesson| *lesson != controller.tutor().lesson());
-    match changed.cloned() {
-        Some(lesson) => {
-            lab.reload_lesson(lesson);
-            save_progress(state);
-        }
-        None => lab.refresh(),
+    let Some(exercise) = lab.exercise_mut() else { return };
+    let Some(file) = user_lessons.iter().find(|file| file.name() == exercise.name) else { return };
+
+    exercise.file_error.clone_from(&file.wrong);
+    if let Some(lesson) = &file.lesson
+        && lesson != exercise.tutor().lesson()
+    {
+        lab.reload_lesson(lesson.clone());
+        save_progress(state);
+    } else {
+        lab.refresh();
     }
 }
 
 fn ask_for_a_reason(state: &mut State) {
-    let lesson = state.shown_lab().and_then(|lab| lab.exercise());
-    if lesson.is_some_and(|lesson| lesson.wants_a_reason()) {
+    if shown_exercise(state).is_some_and(LessonController::wants_a_reason) {
         state.ask(Prompt::text(Ask::Reason));
     }
 }
 
 /// Handles a key while the glossary is open.
 pub(crate) fn handle_glossary_key(state: &mut State, key: Key) {
-    if let Some(Overlay::Glossary(lookup)) = state.overlay_mut()
-        && !lookup.handle_key(key)
-    {
+    let Some(Overlay::Glossary(glossary)) = state.overlay_mut() else { return };
+    let stays_open = glossary.handle_key(key);
+    if !stays_open {
         state.close_overlay();
     }
 }
 
-/// Moves the selection among `count` choices.
-fn select(state: &mut State, by: isize, count: usize) {
-    if let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise_mut()) {
-        let moved = |index: usize| index.saturating_add_signed(by).min(count - 1);
-        lesson.selected = Some(lesson.selected.map_or(0, moved));
-    }
+/// Moves the selection among the page's choices. Without a selection, selects the first.
+fn move_selection(state: &mut State, offset: isize, choice_count: usize) {
+    let Some(exercise) = shown_exercise_mut(state) else { return };
+    let index = match exercise.selected {
+        Some(index) => index.saturating_add_signed(offset).min(choice_count - 1),
+        None => 0,
+    };
+    exercise.selected = Some(index);
 }
 
 /// Answers with the choice at `index`, as its digit does.

@@ -3,7 +3,7 @@
 
 use std::hash::{BuildHasher, RandomState};
 
-use super::drive_lesson;
+use super::{drive_lesson, shown_exercise};
 use crate::lessons::{EXAM, GUIDED_CASE, LESSONS};
 use crate::oncall::course::{exam_case, guided_case};
 use crate::tui::app::state::State;
@@ -26,32 +26,42 @@ pub(super) fn show_saved_result(state: &mut State) -> bool {
 /// Shows the result of the attempt that has just ended, even if it could not be saved.
 pub(super) fn show_new_result(state: &mut State) {
     let Some(lab) = state.lab.as_deref() else { return };
-    let Some(lesson) = lab.exercise().filter(|lesson| lesson.name == EXAM) else { return };
-    if let Some(result) = ExamResult::of(&lesson.tutor().progress(lab.session()), &state.options) {
+    let Some(exam) = lab.exercise().filter(|exercise| exercise.name == EXAM) else { return };
+    let progress = exam.tutor().progress(lab.session());
+    if let Some(result) = ExamResult::of(&progress, &state.options) {
         state.replace_run(result);
     }
 }
 
 /// Opens the case that the current step announces. Returns whether there is one to solve.
 pub(super) fn open_case(state: &mut State) -> bool {
-    let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise()) else { return false };
-    let (tutor, step) = (lesson.tutor(), lesson.tutor().current_step().name());
-    let case = match &*lesson.name {
-        _ if tutor.given(step).is_some() => None,
+    let Some(exercise) = shown_exercise(state) else { return false };
+    let tutor = exercise.tutor();
+    let step = tutor.current_step().name();
+    let is_answered = tutor.given(step).is_some();
+    if is_answered {
+        return false;
+    }
+
+    let case = match exercise.name.as_str() {
         EXAM => exam_case(tutor.sitting(), step).map(OnCall::for_exam),
         GUIDED_CASE => guided_case(step).map(OnCall::guided),
         _ => None,
     };
-    case.map(|it| state.push_screen(it)).is_some()
+    let Some(case) = case else { return false };
+    state.push_screen(case);
+    true
 }
 
 /// Returns a number that differs between learners. A browser gives `RandomState` no randomness, so the
 /// day and the learner's answers in the course go into it too.
-pub(super) fn random(state: &State) -> u64 {
-    let answers = LESSONS
+pub(super) fn random_salt(state: &State) -> u64 {
+    let today = (state.options.today)();
+    let choices: Vec<_> = LESSONS
         .iter()
         .filter_map(|(name, _)| (state.options.kept)(name).ok())
-        .flat_map(|it| it.answers.into_values());
-    RandomState::new()
-        .hash_one(((state.options.today)(), answers.map(|it| it.choice).collect::<Vec<_>>()))
+        .flat_map(|progress| progress.answers.into_values())
+        .map(|answer| answer.choice)
+        .collect();
+    RandomState::new().hash_one((today, choices))
 }

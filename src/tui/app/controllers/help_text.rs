@@ -24,8 +24,10 @@ pub(crate) fn keep_layout(state: &mut State) {
         state.app_mut().help = None;
         return;
     }
+
     let context = state.context();
-    if !state.app().help.as_ref().is_some_and(|layout| layout.is_current(&context)) {
+    let is_current = state.app().help.as_ref().is_some_and(|layout| layout.is_current(&context));
+    if !is_current {
         state.app_mut().help = Some(Layout::of(&context));
     }
 }

@@ -13,15 +13,17 @@ pub fn listed(state: &State) -> impl Iterator<Item = HomeEntry> {
 
 /// Finds a user's lesson by name.
 pub fn find<'a>(state: &'a State, name: &str) -> Option<&'a UserLesson> {
-    state.user_lessons().iter().find(|own| own.name() == name)
+    state.user_lessons().iter().find(|lesson| lesson.name() == name)
 }
 
 /// Reloads the user's lessons. Returns whether any changed.
 pub fn read(state: &mut State) -> bool {
     let files = (state.options.read_own)(&state.options.own);
-    if !user_lessons::update(&mut state.own, files) {
+    let has_changed = user_lessons::update(&mut state.own, files);
+    if !has_changed {
         return false;
     }
+
     // Make the home screen and the palette rebuild their lists.
     state.home.listed = None;
     controllers::drive_lesson::reload(state);

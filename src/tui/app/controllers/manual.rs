@@ -1,4 +1,4 @@
-//! Turns the keys and clicks of manual mode into sentences.
+//! Turns the keys and clicks of manual mode into sentences, which are the lines of a script.
 
 use crate::lab::scenario::script::moments;
 use crate::sim::Address;
@@ -13,7 +13,8 @@ use crate::tui::screen_context::manual_offers::NO_MESSAGE;
 use crate::tui::screen_context::{builtin_content, manual_offers};
 use crate::tui::views::view_inputs::Selection;
 
-fn change(state: &mut State, change: impl FnOnce(&mut Lab) -> Result<(), String>) {
+/// Changes the run that is on the screen, and shows the reason if that fails.
+fn change_run(state: &mut State, change: impl FnOnce(&mut Lab) -> Result<(), String>) {
     let Some(lab) = state.shown_lab() else { return };
     let result = change(lab);
     lab.refresh();
@@ -23,31 +24,34 @@ fn change(state: &mut State, change: impl FnOnce(&mut Lab) -> Result<(), String>
 }
 
 pub(crate) fn say(state: &mut State, text: &str) {
-    change(state, |lab| lab.say(text));
+    change_run(state, |lab| lab.say(text));
 }
 
 pub(crate) fn toggle(state: &mut State) {
-    change(state, |lab| {
+    change_run(state, |lab| {
         if lab.is_stopped() { lab.resume() } else { lab.say(&Sentence::Stop.to_string()) }
     });
-    let has_leftovers =
-        |it: &Lab| it.is_stopped() && it.session().commands().len() == 1 && !it.is_quiet();
-    if state.lab.as_deref().is_some_and(has_leftovers) {
+
+    let Some(lab) = &state.lab else { return };
+    let stop_is_only_command = lab.is_stopped() && lab.session().commands().len() == 1;
+    if stop_is_only_command && !lab.is_quiet() {
         let key = state.keymap.key(Action::Again);
         state.say(format!("Earlier messages are still in flight. For a clean start, press {key}."));
     }
 }
 
-/// Opens the protocol's first textbook moment, or the one after that which is open.
+/// Opens the protocol's textbook moment that follows the open one, or else its first.
 pub(crate) fn open_moment(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
-    let names =
-        || moments::of(lab.session().scenario().protocol.entry().name).map(|(name, _)| name);
-    let Some(next) = names().skip_while(|name| *name != lab.name).nth(1).or_else(|| names().next())
-    else {
-        return;
+    let protocol = lab.session().scenario().protocol.entry().name;
+    let names: Vec<_> = moments::of(protocol).map(|(name, _)| name).collect();
+    let next_index = match names.iter().position(|name| *name == lab.name) {
+        Some(open_index) => (open_index + 1) % names.len(),
+        None => 0,
     };
-    match builtin_content::named(next) {
+    let Some(next_name) = names.get(next_index) else { return };
+
+    match builtin_content::named(next_name) {
         Ok(start) => state.discard_run_for(Command::Moment, |state| state.open(start)),
         Err(reason) => state.say(reason),
     }
@@ -56,118 +60,171 @@ pub(crate) fn open_moment(state: &mut State) {
 /// Returns whether manual mode has dealt with the command.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     if let Some(reason) = state.lab.as_ref().and_then(|lab| manual_offers::refusal(lab, command)) {
-        let key = state.context().hints().name(Command::Manual);
-        state.say(if command == Action::Run.into() && !key.is_empty() {
-            format!("No message is in flight. Send a request, fire a timeout, or press {key} to let it run.")
-        } else {
-            reason.to_owned()
-        });
+        report_refusal(state, command, reason);
         return true;
     }
-    if let Some(place) =
-        manual_offers::scroll_keys(&state.context()).iter().position(|it| *it == command)
-    {
-        scroll_diagram(state, [-DIAGRAM_ROWS, DIAGRAM_ROWS][place]);
-        return true;
-    }
-    let act: fn(&mut Lab, Command) -> Result<(), String> = match command {
-        Command::UP | Command::DOWN => select_message,
-        Command::LEFT | Command::RIGHT => |lab, command| {
-            select_member(lab, command == Command::RIGHT);
+
+    let [scroll_up, scroll_down] = *manual_offers::scroll_keys(&state.context());
+    match command {
+        _ if command == scroll_up => scroll_diagram(state, -DIAGRAM_ROWS),
+        _ if command == scroll_down => scroll_diagram(state, DIAGRAM_ROWS),
+        Command::UP | Command::DOWN => change_run(state, |lab| select_message(lab, command)),
+        Command::LEFT | Command::RIGHT => change_run(state, |lab| {
+            select_member(lab, command);
             Ok(())
-        },
-        Command::Action(Action::Picture) => |lab, _| {
+        }),
+        Command::Action(Action::Picture) => change_run(state, |lab| {
             lab.manual.shows_stage = !lab.manual.shows_stage;
             Ok(())
-        },
-        Command::OPEN if state.lab.as_deref().is_some_and(Lab::follows_script) => play,
-        Command::OPEN if state.lab.as_ref().is_some_and(|it| it.selected_message().is_none()) => {
-            finish_work
-        }
-        Command::OPEN => act_on_message,
-        Command::Action(Action::Run | Action::Next) => play,
-        Command::Action(Action::Previous) => {
-            |lab, _| lab.undo().then_some(()).ok_or("This is the start of the run.".into())
-        }
+        }),
+        Command::OPEN => change_run(state, go_on),
+        Command::Action(Action::Run | Action::Next) => change_run(state, |lab| play(lab, command)),
+        Command::Action(Action::Previous) => change_run(state, undo),
         _ => return false,
-    };
-    change(state, |lab| act(lab, command));
+    }
     true
 }
 
+fn report_refusal(state: &mut State, command: Command, reason: &str) {
+    let key = state.context().hints().name(Command::Manual);
+    if command == Action::Run.into() && !key.is_empty() {
+        state.say(format!(
+            "No message is in flight. Send a request, fire a timeout, or press {key} to let it run."
+        ));
+    } else {
+        state.say(reason);
+    }
+}
+
 pub(crate) fn on_member(state: &mut State, command: Command) {
-    change(state, |lab| act_on_member(lab, command));
+    if command == Command::TimeOut {
+        change_run(state, fire_next_timer);
+    } else {
+        change_run(state, |lab| send_request(lab, command));
+    }
 }
 
 pub(crate) fn on_message(state: &mut State, command: Command) {
-    change(state, |lab| act_on_message(lab, command));
+    change_run(state, |lab| act_on_message(lab, command));
 }
 
+/// Plays the script, delivers the selected message or finishes a service's work, whichever applies.
+fn go_on(lab: &mut Lab) -> Result<(), String> {
+    if lab.follows_script() {
+        play(lab, Command::OPEN)
+    } else if lab.selected_message().is_some() {
+        act_on_message(lab, Command::OPEN)
+    } else {
+        finish_work(lab)
+    }
+}
+
+/// Delivers the next message, and plays on unless the command is `Next`. `Run` pauses a run that is
+/// playing.
 fn play(lab: &mut Lab, command: Command) -> Result<(), String> {
-    if std::mem::take(&mut lab.running) && command == Action::Run.into() {
+    let was_running = std::mem::take(&mut lab.running);
+    if was_running && command == Action::Run.into() {
         return Ok(());
     }
+
     lab.begin_action();
-    (lab.step_message() || lab.follows_script()).then_some(()).ok_or(NO_MESSAGE)?;
-    lab.running = command != Action::Next.into();
-    lab.manual.is_single_step = !lab.running;
+    let has_stepped = lab.step_message();
+    if !has_stepped && !lab.follows_script() {
+        return Err(NO_MESSAGE.to_owned());
+    }
+
+    let is_single_step = command == Action::Next.into();
+    lab.running = !is_single_step;
+    lab.manual.is_single_step = is_single_step;
     Ok(())
 }
 
-/// A service's work is a timer, so a request would otherwise stay at the first instance.
-fn finish_work(lab: &mut Lab, _: Command) -> Result<(), String> {
-    let (who, timer) = lab.session().next_work(&lab.scene).ok_or(NO_MESSAGE)?;
-    lab.say(&Sentence::Fire { who, timer: Some(timer.name.to_owned()) }.to_string())
+fn undo(lab: &mut Lab) -> Result<(), String> {
+    let is_undone = lab.undo();
+    if is_undone { Ok(()) } else { Err("This is the start of the run.".to_owned()) }
+}
+
+/// Fires the timer that ends the next piece of a service's work. Without this, a request would stay
+/// at the first instance.
+fn finish_work(lab: &mut Lab) -> Result<(), String> {
+    let (instance, timer) = lab.session().next_work(&lab.scene).ok_or(NO_MESSAGE)?;
+    let fire = Sentence::Fire { who: instance, timer: Some(timer.name.to_owned()) };
+    lab.say(&fire.to_string())
 }
 
 fn select_message(lab: &mut Lab, command: Command) -> Result<(), String> {
     let (index, ..) = lab.selected_message().ok_or(NO_MESSAGE)?;
-    lab.manual.selected =
-        Some(if command == Command::UP { index.saturating_sub(1) } else { index + 1 });
-    (lab.running, lab.manual.scroll) = (false, 0);
+    let new_index = if command == Command::UP { index.saturating_sub(1) } else { index + 1 };
+    lab.manual.selected = Some(new_index);
+    lab.manual.scroll = 0;
+    lab.running = false;
     Ok(())
 }
 
-fn select_member(lab: &mut Lab, is_next: bool) {
-    let clients =
-        (1..=lab.scene.clients).map(Address::Client).filter(|it| lab.session().is_waiting(*it));
-    let all: Vec<Address> = clients.chain(lab.scene.nodes.iter().map(|it| it.address)).collect();
-    let here = all.iter().position(|it| *it == lab.selected_member()).unwrap_or(0);
-    lab.aim = Selection::Member(all[(here + if is_next { 1 } else { all.len() - 1 }) % all.len()]);
+/// Selects the next or the previous of the waiting clients and the nodes, and wraps around.
+fn select_member(lab: &mut Lab, command: Command) {
+    let waiting_clients = clients(lab).filter(|client| lab.session().is_waiting(*client));
+    let nodes = lab.scene.nodes.iter().map(|node| node.address);
+    let members: Vec<Address> = waiting_clients.chain(nodes).collect();
+
+    let index = members.iter().position(|member| *member == lab.selected_member()).unwrap_or(0);
+    let offset = if command == Command::RIGHT { 1 } else { members.len() - 1 };
+    lab.aim = Selection::Member(members[(index + offset) % members.len()]);
 }
 
-fn act_on_member(lab: &mut Lab, command: Command) -> Result<(), String> {
-    let who = lab.selected_member();
-    if command == Command::TimeOut {
-        let first = lab.session().timers(who).first().map(|it| timer_title(it.name).to_owned());
-        let [plain, named] = [None, first].map(|timer| Sentence::Fire { who, timer }.to_string());
-        return lab.say(&plain).or_else(|_| lab.say(&named));
+fn clients(lab: &Lab) -> impl Iterator<Item = Address> {
+    (1..=lab.scene.clients).map(Address::Client)
+}
+
+/// Fires the selected member's next timer. The sentence names the timer only if it fails without.
+fn fire_next_timer(lab: &mut Lab) -> Result<(), String> {
+    let member = lab.selected_member();
+    let timers = lab.session().timers(member);
+    let timer_name = timers.first().map(|timer| timer_title(timer.name).to_owned());
+
+    let unnamed = Sentence::Fire { who: member, timer: None };
+    let result = lab.say(&unnamed.to_string());
+    if result.is_ok() {
+        return result;
     }
-    let idle =
-        (1..=lab.scene.clients).map(Address::Client).find(|it| !lab.session().is_waiting(*it));
-    let client = idle.unwrap_or(Address::Client(1));
-    lab.say(
-        &Sentence::Request { client, writes: command == Command::Write, key: 1, node: who }
-            .to_string(),
-    )?;
+    let named = Sentence::Fire { who: member, timer: timer_name };
+    lab.say(&named.to_string())
+}
+
+/// Sends a write or a read to the selected node, and selects its message.
+fn send_request(lab: &mut Lab, command: Command) -> Result<(), String> {
+    let idle_client = clients(lab).find(|client| !lab.session().is_waiting(*client));
+    let request = Sentence::Request {
+        client: idle_client.unwrap_or(Address::Client(1)),
+        writes: command == Command::Write,
+        key: 1,
+        node: lab.selected_member(),
+    };
+    lab.say(&request.to_string())?;
+
     lab.manual.selected = lab.session().waiting().len().checked_sub(1);
     Ok(())
 }
 
 fn act_on_message(lab: &mut Lab, command: Command) -> Result<(), String> {
     let (_, message, pattern) = lab.selected_message().ok_or(NO_MESSAGE)?;
-    let is_next = !message.is_held
-        && lab.session().director().is_some_and(|it| it.next_arrival() == Some(message.sent));
+    let arrives_next = !message.is_held
+        && lab
+            .session()
+            .director()
+            .is_some_and(|director| director.next_arrival() == Some(message.sent));
+
     let sentence = match command {
-        // What arrives in its turn needs no line.
-        Command::OPEN if is_next => return play(lab, Action::Next.into()),
+        // A message that would arrive next anyway needs no line in the script.
+        Command::OPEN if arrives_next => return play(lab, Action::Next.into()),
         Command::Drop => Sentence::Intercept(Fate::Drop, pattern),
         Command::Hold => Sentence::Intercept(Fate::Hold, pattern),
         Command::Duplicate => Sentence::Intercept(Fate::Duplicate, pattern),
         Command::CrashAfter => {
-            let rule =
+            let crash =
                 Sentence::CrashAfter { node: message.to, count: 1, name: pattern.name.clone() };
-            return lab.say_both(&rule.to_string(), &Sentence::Deliver(pattern).to_string());
+            let deliver = Sentence::Deliver(pattern);
+            return lab.say_both(&crash.to_string(), &deliver.to_string());
         }
         _ => Sentence::Deliver(pattern),
     };

@@ -33,3 +33,15 @@ pub(super) mod short_path;
 mod short_path_tests;
 mod talk_keys;
 pub(crate) mod what_if;
+
+use crate::tui::app::state::State;
+use crate::tui::lab::lesson_controller::LessonController;
+
+/// Returns the exercise of the run that is on the screen.
+fn shown_exercise(state: &State) -> Option<&LessonController> {
+    if state.is_in_lab() { state.lab.as_deref()?.exercise() } else { None }
+}
+
+fn shown_exercise_mut(state: &mut State) -> Option<&mut LessonController> {
+    state.shown_lab()?.exercise_mut()
+}

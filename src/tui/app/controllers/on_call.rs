@@ -1,6 +1,6 @@
 //! Opens on-call cases.
 
-use super::drive_lesson;
+use super::{drive_lesson, shown_exercise_mut};
 use crate::lessons::GUIDED_CASE;
 use crate::oncall::case::number::{CaseNumber, Level};
 use crate::oncall::course::classes_taught;
@@ -13,31 +13,43 @@ const LINK: &str = "oncall";
 /// Opens the case that a URL fragment such as `oncall` or `oncall-4817` names. Returns `None` if
 /// the fragment is about something else, and an error message if the number is invalid.
 pub fn open_link(state: &mut State, fragment: &str) -> Option<Result<(), String>> {
-    let number = match fragment.strip_prefix(LINK)? {
-        "" => Ok(None),
-        rest => rest.strip_prefix('-')?.parse().map(Some),
+    let suffix = fragment.strip_prefix(LINK)?;
+    let number = if suffix.is_empty() {
+        None
+    } else {
+        let digits = suffix.strip_prefix('-')?;
+        match digits.parse() {
+            Ok(number) => Some(number),
+            Err(reason) => return Some(Err(reason)),
+        }
     };
-    Some(number.map(|number| state.discard_run(move |state| open(state, number, None))))
+
+    state.discard_run(move |state| open(state, number, None));
+    Some(Ok(()))
 }
 
 /// Opens the case `number`. Without one, chooses a new case at `level` or at the learner's own.
 pub(crate) fn open(state: &mut State, number: Option<CaseNumber>, level: Option<Level>) {
-    let (case, damage) = OnCall::deal(number, level, state.app().top_as(), &state.options);
+    let (case, read_error) = OnCall::deal(number, level, state.app().top_as(), &state.options);
     state.open_screen(case);
-    damage.into_iter().for_each(|text| state.say(text));
+    if let Some(message) = read_error {
+        state.say(message);
+    }
 }
 
 /// Opens the guided case as practice, which leads to another case instead of the exam.
 pub(super) fn open_guided(state: &mut State) {
     drive_lesson::open(state, GUIDED_CASE);
-    if let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise_mut()) {
-        lesson.leads_to_case = lesson.name == GUIDED_CASE;
+    if let Some(exercise) = shown_exercise_mut(state) {
+        exercise.leads_to_case = exercise.name == GUIDED_CASE;
     }
 }
 
 /// Opens an easy case of a class that the course has taught by the end of `lesson`.
 pub(super) fn open_after(state: &mut State, lesson: &str) {
-    let (classes, today) = (classes_taught(lesson), (state.options.today)().into());
-    let number = saved_history(&state.options).0.next_case_among(&classes, Level::One, today);
+    let classes = classes_taught(lesson);
+    let today = (state.options.today)();
+    let (history, _) = saved_history(&state.options);
+    let number = history.next_case_among(&classes, Level::One, today.into());
     open(state, Some(number), None);
 }

@@ -11,7 +11,6 @@ use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::{Lab, new_branch_message};
-
 use crate::tui::screen_context::screen::Commands;
 use crate::tui::screen_context::startup_options;
 use crate::tui::screen_context::startup_options::Start;
@@ -19,32 +18,33 @@ use crate::tui::screen_context::startup_options::Start;
 /// Opens the full-screen page that `action` asks for, restoring any results that it computed
 /// earlier.
 pub(crate) fn show(state: &mut State, action: Action) {
-    // Esc leads from every tab back to the classes, if the user came from there.
-    let classes = match state.over.take() {
+    // Esc leads from every tab back to the taxonomy, if the user came from there.
+    let taxonomy = match state.over.take() {
         Some(Overlay::Board(board @ Board::Taxonomy(_))) => Some(board),
         Some(Overlay::Board(board)) => put_away(state, board),
         _ => None,
     };
+
     let board = match action {
         Action::Taxonomy => {
-            classes.unwrap_or_else(|| Board::Taxonomy(Taxonomy::new(state.lab.as_deref())))
+            taxonomy.unwrap_or_else(|| Board::Taxonomy(Taxonomy::new(state.lab.as_deref())))
         }
         Action::Table => {
             let mut table = state.table.take().unwrap_or_default();
-            table.open_from(classes);
+            table.open_from(taxonomy);
             Board::Table(table)
         }
         Action::Lattice => {
             let mut lattice = state.lattice.take().unwrap_or_default();
-            lattice.opener = classes;
+            lattice.opener = taxonomy;
             Board::Lattice(lattice)
         }
         Action::Remedies => {
-            let lab = state.lab.as_ref();
-            let protocol = lab.map_or("raft", |lab| lab.session().scenario().protocol.entry().name);
-            let known = state.remedies.take().filter(|known| known.is_of(protocol));
-            let mut remedies = known.unwrap_or_else(|| Box::new(Remedies::new(protocol)));
-            remedies.opener = classes;
+            let protocol =
+                state.scenario().map_or("raft", |scenario| scenario.protocol.entry().name);
+            let cached = state.remedies.take().filter(|remedies| remedies.is_of(protocol));
+            let mut remedies = cached.unwrap_or_else(|| Box::new(Remedies::new(protocol)));
+            remedies.opener = taxonomy;
             Board::Remedies(remedies)
         }
         _ => Board::Switches(0),
@@ -100,13 +100,16 @@ fn start_run(state: &mut State, start: Result<Start, String>) {
 /// Toggles one of the open run's fault-tolerance mechanisms. `selected` is its index in the list.
 fn toggle_mechanism(state: &mut State, selected: usize) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
-    let Some((switch, on)) = lab.scene.switches.get(selected).copied() else { return };
-    let branched = lab.apply(RunCommand::Set { switch: switch.to_owned(), on: !on });
+    let Some((switch, was_on)) = lab.scene.switches.get(selected).copied() else { return };
+    let new_branch = lab.apply(RunCommand::Set { switch: switch.to_owned(), on: !was_on });
     lab.refresh();
-    let how = if on { "off" } else { "on" };
-    let branch =
-        branched.map(|branch| format!(" {}", new_branch_message(&branch))).unwrap_or_default();
-    state.say(format!("Turned {how}: {}.{branch}", mechanisms::setting_title(switch)));
+
+    let on_or_off = if was_on { "off" } else { "on" };
+    let confirmation = format!("Turned {on_or_off}: {}.", mechanisms::setting_title(switch));
+    match new_branch {
+        Some(branch) => state.say(format!("{confirmation} {}", new_branch_message(&branch))),
+        None => state.say(confirmation),
+    }
 }
 
 /// The virtual time at which a fault chosen on the taxonomy screen is injected into a new cluster.
@@ -118,14 +121,21 @@ const INJECT_AT: Instant = Instant(2_000_000);
 pub(in crate::tui::app) fn start_with_fault(state: &mut State, digit: char) {
     let Some(variant) = action::variants(digit).next() else { return };
     leave(state);
-    state.discard_run(move |state| {
-        let mut session = Session::new(startup_options::first_run(), 1);
-        session.advance_to(INJECT_AT, u64::MAX);
-        state.open_run(Lab::new(session, startup_options::FIRST_RUN.to_owned()));
-        app::update(state, Action::Inject(digit, variant.letter));
-        // The same key brings this run back, so trying the next class loses nothing.
-        state.lab.iter_mut().for_each(|lab| lab.mark_saved());
-    });
+    let injection = Action::Inject(digit, variant.letter);
+    state.discard_run(move |state| open_cluster_and_inject(state, injection));
+}
+
+fn open_cluster_and_inject(state: &mut State, injection: Action) {
+    let seed = 1;
+    let mut session = Session::new(startup_options::first_run(), seed);
+    session.advance_to(INJECT_AT, u64::MAX);
+    state.open_run(Lab::new(session, startup_options::FIRST_RUN.to_owned()));
+    app::update(state, injection);
+
+    // The same key brings this run back, so trying the next class loses nothing.
+    if let Some(lab) = &mut state.lab {
+        lab.mark_saved();
+    }
 }
 
 /// Passes a command to the open full-screen page, and carries out the request that it returns.
@@ -133,9 +143,10 @@ pub(in crate::tui::app) fn start_with_fault(state: &mut State, digit: char) {
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     let switches = switch_count(state);
     let Some(Overlay::Board(board)) = state.overlay_mut() else { return false };
-    let is_own = command.applies_in(board.scope()) && !command.is_global();
+    let is_board_command = command.applies_in(board.scope()) && !command.is_global();
+
     match board.handle(command, switches) {
-        None if is_own => app::keys::refuse(state),
+        None if is_board_command => app::keys::refuse(state),
         None => {
             if let Command::Action(Action::Home | Action::Listed(_) | Action::Term(_)) = command {
                 leave(state);

@@ -1,9 +1,9 @@
 //! Opens what is chosen on the home screen.
 
+use super::{load_user_lessons, navigate_talk, on_call, palette_keys, short_path};
 use crate::design::{self, records};
 use crate::lab::parse::name_lookup;
 use crate::lab::scenario::builtin;
-use crate::tui::app::controllers;
 use crate::tui::app::state::State;
 use crate::tui::design::Designer;
 use crate::tui::home::Choice;
@@ -11,48 +11,70 @@ use crate::tui::home::entries::{Page, Target, entries};
 use crate::tui::home::showcase::Showcase;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
-use crate::tui::lab::Lab;
 use crate::tui::oncall::saved_history;
 use crate::tui::screen_context::builtin_content::LessonStatus;
-use crate::tui::screen_context::startup_options::HomeEntry;
+use crate::tui::screen_context::startup_options::{HomeEntry, Options};
 use crate::tui::screen_context::{OpenScreen, Practice, builtin_content};
 use crate::tui::widgets::scroll::PAGE_ROWS;
 use crate::tui::{app, home};
 
 /// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.
 pub fn list(state: &mut State) {
-    // The listing has no way to report a damaged file.
+    // The listing has no way to report a damaged file, so read the progress once just to report it.
     state.progress("");
-    let listed =
-        controllers::load_user_lessons::listed(state).chain((state.options.listing)()).collect();
+    let listed = load_user_lessons::listed(state).chain((state.options.listing)()).collect();
     state.home.listed = Some(listed);
-    let (designs, _) = state.options.progress(records::PROGRESS_NAME);
-    let passed = design::all().iter().filter(|it| records::best_cost(&designs, it).is_some());
-    let cases = saved_history(&state.options).0.recent(usize::MAX).1;
+
+    let practice = saved_practice(&state.options);
     let short_path = LessonStatus::of_short_path(&|name| state.options.saved(name));
     let app = state.app_mut();
     app.short_path = short_path;
-    app.practice = Practice { cases, briefs: passed.map(|it| it.name.as_str()).collect() };
+    app.practice = practice;
     app.showcase.get_or_insert_with(Showcase::new);
+
+    // An open search lists these entries too.
     if app.places.is_some() {
-        controllers::palette_keys::list_places(state);
+        palette_keys::list_places(state);
     }
     if state.home.is_in_list() {
-        state.home.selected = home::selected(&state.home, &entries(&state.context()));
+        state.home.selected = selected_index(state);
     }
+}
+
+/// Reads how many on-call cases the learner has played, and which briefs they have passed.
+fn saved_practice(options: &Options) -> Practice {
+    let (designs, _) = options.progress(records::PROGRESS_NAME);
+    let passed_briefs = design::all()
+        .iter()
+        .filter(|brief| records::best_cost(&designs, brief).is_some())
+        .map(|brief| brief.name.as_str())
+        .collect();
+
+    let (history, _) = saved_history(options);
+    let (_, case_count) = history.recent(usize::MAX);
+    Practice { cases: case_count, briefs: passed_briefs }
+}
+
+fn selected_index(state: &State) -> usize {
+    home::selected(&state.home, &entries(&state.context()))
 }
 
 /// Lets the home screen's cluster run, if it is visible.
 pub(crate) fn play(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
-    if state.shows_showcase() {
-        state.app_mut().showcase.iter_mut().for_each(|it| it.play(real_us, out_of_time));
+    if state.shows_showcase()
+        && let Some(showcase) = &mut state.app_mut().showcase
+    {
+        showcase.play(real_us, out_of_time);
     }
 }
 
 /// Returns to the lab, or starts a cluster if what is open is something else.
 pub(crate) fn open_lab(state: &mut State) {
-    let is_free = |lab: &Lab| lab.user_controls_time() && lab.incident.shown().is_none();
-    if state.lab.as_deref().is_some_and(is_free) && !state.is_presenting() {
+    let has_ordinary_run = state
+        .lab
+        .as_deref()
+        .is_some_and(|lab| lab.user_controls_time() && lab.incident.shown().is_none());
+    if has_ordinary_run && !state.is_presenting() {
         state.place = OpenScreen::Lab;
     } else {
         state.discard_run(State::open_running_cluster);
@@ -62,7 +84,7 @@ pub(crate) fn open_lab(state: &mut State) {
 /// Returns whether the home screen has dealt with the command.
 pub(crate) fn perform(state: &mut State, command: Command) -> bool {
     match command {
-        Command::OPEN => choose(state, home::selected(&state.home, &entries(&state.context()))),
+        Command::OPEN => choose(state, selected_index(state)),
         Command::UP => move_selection(state, -1),
         Command::DOWN => move_selection(state, 1),
         Command::PAGE_UP => move_selection(state, -PAGE_ROWS),
@@ -80,18 +102,20 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
 pub(crate) fn choose(state: &mut State, index: usize) {
     let entries = entries(&state.context());
     let Some(entry) = entries.get(index) else { return };
+
     // After the lab, the user returns to the entry that resumes it.
-    let next = match entry.target {
+    let next_selection = match entry.target {
         Target::Page(page) => home::first_of(page, &entries),
         Target::Choice(Choice::FirstRun | Choice::Return(_)) | Target::EndTalk => Some(0),
         _ => Some(index),
     };
+
     match entry.target {
-        Target::Page(Page::Files) if next.is_none() => {
+        Target::Page(Page::Files) if next_selection.is_none() => {
             let share = state.keymap.key(Action::Share);
             state.say(format!("You have no files yet. In the lab, {share} saves a run."));
         }
-        Target::Page(_) if next.is_none() => state.say("This list is empty."),
+        Target::Page(_) if next_selection.is_none() => state.say("This list is empty."),
         Target::Page(_) => state.place = OpenScreen::Home,
         Target::Choice(Choice::Return(_)) => state.place = OpenScreen::Lab,
         Target::Choice(Choice::FirstRun) => state.discard_run(State::open_running_cluster),
@@ -103,27 +127,39 @@ pub(crate) fn choose(state: &mut State, index: usize) {
         Target::Incident(name) => state.open_or_report(builtin_content::open_incident(name)),
         Target::Talk(name) => state.open_or_report(builtin_content::open_talk(name)),
         Target::Moment(name) => state.open_or_report(builtin_content::named(name)),
-        Target::Protocol(name) => {
-            let steady = name_lookup::protocol(name).map(builtin::steady);
-            state.open_or_report(steady.and_then(|it| builtin_content::named(&it)));
-        }
-        Target::ShortPath => state.replace_screens(controllers::short_path::resume),
-        Target::GuidedCase => state.discard_run(controllers::on_call::open_guided),
-        Target::OnCall => state.replace_screens(|it| controllers::on_call::open(it, None, None)),
-        Target::Design(brief) => {
-            let open = move |it: &mut State| {
-                controllers::design::open(it, brief.map(|it| &design::all()[it]));
-            };
-            // The designs that are begun stay open.
-            let is_open = state.lab.is_none() && state.app().top_as::<Designer>().is_some();
-            if is_open { open(state) } else { state.replace_screens(open) }
-        }
-        Target::EndTalk => state.discard_run(|state| {
-            controllers::navigate_talk::leave(state);
-            (state.lab, state.place) = (None, OpenScreen::Home);
-        }),
+        Target::Protocol(name) => open_protocol(state, name),
+        Target::ShortPath => state.replace_screens(short_path::resume),
+        Target::GuidedCase => state.discard_run(on_call::open_guided),
+        Target::OnCall => state.replace_screens(|state| on_call::open(state, None, None)),
+        Target::Design(brief_index) => open_design(state, brief_index),
+        Target::EndTalk => state.discard_run(end_talk),
     }
-    select(state, next);
+    select(state, next_selection);
+}
+
+/// Opens a protocol's fault-free scenario.
+fn open_protocol(state: &mut State, name: &str) {
+    let scenario_name = name_lookup::protocol(name).map(builtin::steady);
+    let start = scenario_name.and_then(|name| builtin_content::named(&name));
+    state.open_or_report(start);
+}
+
+/// Opens the brief with this index, or else the list of briefs.
+fn open_design(state: &mut State, brief_index: Option<usize>) {
+    let brief = brief_index.map(|index| &design::all()[index]);
+    // The designs that are begun stay open.
+    let is_designer_open = state.lab.is_none() && state.app().top_as::<Designer>().is_some();
+    if is_designer_open {
+        super::design::open(state, brief);
+    } else {
+        state.replace_screens(move |state| super::design::open(state, brief));
+    }
+}
+
+fn end_talk(state: &mut State) {
+    navigate_talk::leave(state);
+    state.lab = None;
+    state.place = OpenScreen::Home;
 }
 
 /// Shows the list of on-call cases and design briefs.
@@ -159,13 +195,16 @@ pub(crate) fn move_selection(state: &mut State, by: isize) {
 /// Goes into the selected entry's list or exercises, if it has any.
 fn go_deeper(state: &mut State) {
     let entries = entries(&state.context());
-    let next = match entries[home::selected(&state.home, &entries)].target {
+    let selected = &entries[home::selected(&state.home, &entries)];
+    let first_child = match selected.target {
         Target::Page(page) => home::first_of(page, &entries),
         _ => home::exercises(&state.home, &entries),
     };
-    select(state, next);
+    select(state, first_child);
 }
 
 fn select(state: &mut State, index: Option<usize>) {
-    state.home.selected = index.unwrap_or(state.home.selected);
+    if let Some(index) = index {
+        state.home.selected = index;
+    }
 }

@@ -2,7 +2,7 @@
 
 use tui_input::Input;
 
-use super::what_if;
+use super::{manual, open_full_screen_pages, open_home_selection, what_if};
 use crate::tui::app;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::home::places;
@@ -11,58 +11,67 @@ use crate::tui::lab::setting_form::Entry;
 use crate::tui::overlays::palette;
 use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, PaletteRequest};
 
-/// Closes the search palette and performs the action of its result at index `place`.
-pub(crate) fn choose(state: &mut State, place: usize) {
+/// Closes the search palette and performs the action of its result at `index`.
+pub(crate) fn choose(state: &mut State, index: usize) {
     let Some(Overlay::Palette(palette)) = state.overlay() else { return };
     let text = palette.input.value().to_owned();
-    let entry = Entry::read(&text);
-    if let Some(entry) = entry.filter(Entry::has_value) {
-        return what_if::submit(state, &entry);
+    let item = palette.found.get(index);
+
+    let typed_setting = Entry::read(&text);
+    if let Some(setting) = typed_setting.filter(Entry::has_value) {
+        return what_if::submit(state, &setting);
     }
-    if entry.is_some() || palette.found.get(place).is_some_and(Item::is_setting) {
-        return complete(state, place);
+    if typed_setting.is_some() || item.is_some_and(Item::is_setting) {
+        return complete(state, index);
     }
     if palette.is_sentence(&state.context()) {
-        // A wrong sentence stays, with its error beneath it.
-        if state.lab.as_ref().is_some_and(|lab| lab.read_sentence(&text).is_ok()) {
-            state.clear_overlay();
-            super::manual::say(state, &text);
-        }
-        return;
+        return submit_sentence(state, &text);
     }
-    let Some(item) = palette.found.get(place) else {
-        return state.say(NO_MATCH);
-    };
+
+    let Some(item) = item else { return state.say(NO_MATCH) };
     if let Some(place) = item.place(&state.context()) {
         state.close_overlay();
-        super::open_full_screen_pages::leave(state);
-        return super::open_home_selection::choose(state, place.index);
+        open_full_screen_pages::leave(state);
+        return open_home_selection::choose(state, place.index);
     }
+
     let command = item.command();
     state.close_overlay();
     // A full-screen page takes the command. A prompt is abandoned for it.
-    state.over.take_if(|overlay| !matches!(overlay, Overlay::Board(_)));
+    if !matches!(state.overlay(), Some(Overlay::Board(_))) {
+        state.clear_overlay();
+    }
     app::perform(state, command);
+}
+
+/// Carries out a sentence of manual mode. A wrong sentence stays, with its error beneath it.
+fn submit_sentence(state: &mut State, text: &str) {
+    let is_valid = state.lab.as_ref().is_some_and(|lab| lab.read_sentence(text).is_ok());
+    if is_valid {
+        state.clear_overlay();
+        manual::say(state, text);
+    }
 }
 
 /// Opens the search with some text in it.
 pub(crate) fn open(state: &mut State, text: &str) {
-    state.app_mut().settings = Some(what_if::form(state));
+    state.app_mut().settings = Some(what_if::setting_form(state));
     state.app_mut().history.leave();
     list_places(state);
+
     let input = Input::from(text);
     state.cover(Overlay::Palette(Palette { input, found: Vec::new(), selected: 0 }));
-    update(state);
+    update_results(state);
 }
 
 pub(super) fn list_places(state: &mut State) {
     state.app_mut().places = Some(places::all(&state.context()));
 }
 
-/// Completes the name of the first setting from index `place` on.
-fn complete(state: &mut State, place: usize) {
+/// Completes the name of the first setting from `index` on.
+fn complete(state: &mut State, index: usize) {
     let Some(Overlay::Palette(palette)) = state.overlay_mut() else { return };
-    let Some(item) = palette.found.iter().skip(place).find(|item| item.is_setting()) else {
+    let Some(item) = palette.found.iter().skip(index).find(|item| item.is_setting()) else {
         return;
     };
     let text = match Entry::read(palette.input.value()) {
@@ -70,29 +79,33 @@ fn complete(state: &mut State, place: usize) {
         None => format!("{}=", item.name),
     };
     palette.input = Input::from(text);
-    update(state);
+    update_results(state);
 }
 
 /// Lists the results for the search's text.
-fn update(state: &mut State) {
+fn update_results(state: &mut State) {
     let Some(Overlay::Palette(palette)) = state.overlay() else { return };
     let text = palette.input.value().to_owned();
-    let found = match Entry::read(&text) {
+    let results = match Entry::read(&text) {
+        Some(entry) => update_setting_form(state, &entry),
         None => find(state, &text),
-        Some(entry) => {
-            // Another program may have opened the search.
-            if state.app().settings.is_none() {
-                state.app_mut().settings = Some(what_if::form(state));
-            }
-            match &mut state.app_mut().settings {
-                Some(Ok(form)) => form.update(&entry).into_iter().map(Item::of_setting).collect(),
-                _ => Vec::new(),
-            }
-        }
     };
+
     if let Some(Overlay::Palette(palette)) = state.overlay_mut() {
-        palette.found = found;
+        palette.found = results;
         palette.selected = 0;
+    }
+}
+
+/// Gives the typed setting to the form, and returns the settings that match it.
+fn update_setting_form(state: &mut State, entry: &Entry<'_>) -> Vec<Item> {
+    // Another program may have opened the search.
+    if state.app().settings.is_none() {
+        state.app_mut().settings = Some(what_if::setting_form(state));
+    }
+    match &mut state.app_mut().settings {
+        Some(Ok(form)) => form.update(entry).into_iter().map(Item::of_setting).collect(),
+        _ => Vec::new(),
     }
 }
 
@@ -124,30 +137,32 @@ fn recall(state: &mut State, key: Key) -> bool {
         Code::Down => state.app_mut().history.later(),
         _ => None,
     };
-    let (Some(text), Some(Overlay::Palette(palette))) = (recalled, &mut state.over) else {
-        return false;
-    };
-    palette.input = Input::from(text);
+    let Some(recalled) = recalled else { return false };
+
+    let Some(Overlay::Palette(palette)) = state.overlay_mut() else { return false };
+    palette.input = Input::from(recalled);
     true
 }
 
 /// Handles a key press while the search palette is open.
 pub(crate) fn handle_key(state: &mut State, key: Key) {
-    if recall(state, key) {
-        return update(state);
+    let has_recalled = recall(state, key);
+    if has_recalled {
+        return update_results(state);
     }
+
     let Some(Overlay::Palette(palette)) = state.overlay_mut() else { return };
     match palette.handle_key(key) {
         PaletteRequest::Nothing => {}
         PaletteRequest::Close => state.close_overlay(),
         PaletteRequest::Choose(index) => choose(state, index),
         PaletteRequest::Complete => {
-            let place = palette.selected;
-            complete(state, place);
+            let index = palette.selected;
+            complete(state, index);
         }
         PaletteRequest::Search => {
             state.app_mut().history.leave();
-            update(state);
+            update_results(state);
         }
     }
 }

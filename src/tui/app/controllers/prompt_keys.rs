@@ -1,127 +1,145 @@
 //! Handles keys in a prompt and applies the answer.
 
+use super::{drive_lesson, manual, navigate_talk, what_if};
+use crate::lab::Session;
 use crate::lab::what_if::dial::Direction;
+use crate::lessons::Input;
 use crate::lessons::progress::REASON_CHARS_MAX;
 use crate::sim::{Instant, Span};
-use crate::tui::app;
-use crate::tui::app::controllers::{self, what_if};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, action, type_into};
+use crate::tui::lab::Lab;
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::widgets::scroll::{self, PAGE_ROWS};
+use crate::tui::{app, incident};
 
 /// Maximum length of a prompt's text, in characters. The longest input is a learner's justification
 /// of an answer.
 const INPUT_LEN_MAX: usize = REASON_CHARS_MAX;
 
 /// Handles a command in a list prompt.
-fn handle_list_command(state: &mut State, command: Option<Command>) {
+fn handle_list_command(state: &mut State, command: Command) {
     let Some(Overlay::Prompt(prompt)) = state.overlay_mut() else { return };
-    if let Some(key @ (Command::Smaller | Command::Larger)) = command
-        && let Prompt::Other { items, selected } = prompt
-        && let Some(row) = items.get(*selected).cloned()
-    {
-        let direction =
-            if key == Command::Smaller { Direction::Smaller } else { Direction::Larger };
-        return what_if::nudge_row(state, &row, direction);
-    }
     let (count, selected) = match prompt {
         Prompt::Branch { items, selected } => (items.len(), selected),
         Prompt::Other { items, selected } => (items.len(), selected),
         _ => return,
     };
     let last = count.saturating_sub(1);
+
     match command {
-        Some(Command::BACK | Command::StepBack) => state.clear_overlay(),
-        Some(Command::UP) => *selected = selected.saturating_sub(1),
-        Some(Command::DOWN) => *selected = (*selected + 1).min(last),
-        Some(Command::PAGE_UP) => *selected = scroll::by(*selected, -PAGE_ROWS, last),
-        Some(Command::PAGE_DOWN) => *selected = scroll::by(*selected, PAGE_ROWS, last),
-        Some(Command::Action(Action::Beginning)) => *selected = 0,
-        Some(Command::Action(Action::Frontier)) => *selected = last,
-        Some(Command::OPEN) => {
-            let place = *selected;
-            choose(state, place);
+        Command::BACK | Command::StepBack => state.clear_overlay(),
+        Command::UP => *selected = selected.saturating_sub(1),
+        Command::DOWN => *selected = (*selected + 1).min(last),
+        Command::PAGE_UP => *selected = scroll::by(*selected, -PAGE_ROWS, last),
+        Command::PAGE_DOWN => *selected = scroll::by(*selected, PAGE_ROWS, last),
+        Command::Action(Action::Beginning) => *selected = 0,
+        Command::Action(Action::Frontier) => *selected = last,
+        Command::OPEN => {
+            let index = *selected;
+            choose(state, index);
         }
-        Some(command @ (Command::QUIT | Command::HELP | Command::PALETTE)) => {
-            app::perform(state, command);
-        }
+        Command::Smaller => nudge_selected_row(state, Direction::Smaller),
+        Command::Larger => nudge_selected_row(state, Direction::Larger),
+        Command::QUIT | Command::HELP | Command::PALETTE => app::perform(state, command),
         _ => {}
     }
 }
 
-/// Chooses the item at index `place` in the open prompt's list of branches or comparison runs.
-pub(crate) fn choose(state: &mut State, place: usize) {
+/// Changes the number in the selected row, if the open prompt is the menu of comparisons.
+fn nudge_selected_row(state: &mut State, direction: Direction) {
+    if let Some(Overlay::Prompt(Prompt::Other { items, selected })) = state.overlay()
+        && let Some(row) = items.get(*selected).cloned()
+    {
+        what_if::nudge_row(state, &row, direction);
+    }
+}
+
+/// Chooses the item at `index` in the open prompt's list of branches or comparison runs.
+pub(crate) fn choose(state: &mut State, index: usize) {
     match state.over.take() {
-        Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, place),
-        Some(Overlay::Prompt(Prompt::Other { items, .. })) => what_if::choose(state, items, place),
+        Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, index),
+        Some(Overlay::Prompt(Prompt::Other { items, .. })) => what_if::choose(state, items, index),
         Some(Overlay::Prompt(Prompt::Variant(digit))) => {
-            if let Some((_, variant)) = action::menu_variants(digit, state.scenario()).nth(place) {
+            if let Some((_, variant)) = action::menu_variants(digit, state.scenario()).nth(index) {
                 app::update(state, Action::Inject(digit, variant.letter));
             }
         }
-        over => state.over = over,
+        other_overlay => state.over = other_overlay,
     }
 }
 
 /// Handles a key press in the open prompt.
 pub(crate) fn handle_key(state: &mut State, key: Key) {
     let command = state.keymap.dialog_command(Scope::Lab, key);
-    let Some(Overlay::Prompt(prompt)) = state.overlay_mut() else { return };
-    match prompt {
-        Prompt::Variant(digit) => {
-            let digit = *digit;
-            handle_variant_key(state, digit, key.code, command);
+    let Some(Overlay::Prompt(prompt)) = state.overlay() else { return };
+    match *prompt {
+        Prompt::Variant(digit) => handle_variant_key(state, digit, key.code, command),
+        Prompt::Text { .. } => handle_text_key(state, key),
+        Prompt::Branch { .. } | Prompt::Other { .. } => {
+            if let Some(command) = command {
+                handle_list_command(state, command);
+            }
         }
-        Prompt::Text { ask, input, wrong } => match key.code {
-            Code::Esc if *ask == Ask::Reason => submit(state, Ask::Reason, ""),
-            Code::Esc => state.clear_overlay(),
-            Code::Enter => {
-                let (ask, answer) = (*ask, input.value().trim().to_owned());
-                submit(state, ask, &answer);
-            }
-            _ => {
-                let full = input.value().chars().count() >= INPUT_LEN_MAX;
-                if !(full && matches!(key.code, Code::Char(_))) {
-                    type_into(input, key);
-                }
-                *wrong = None;
-            }
+        Prompt::Leave(action) => match command {
+            Some(command @ (Command::HELP | Command::PALETTE)) => app::perform(state, command),
+            _ => app::unsaved::answer(state, action, key),
         },
-        Prompt::Branch { .. } | Prompt::Other { .. } => handle_list_command(state, command),
-        Prompt::Leave(_) if let Some(it @ (Command::HELP | Command::PALETTE)) = command => {
-            app::perform(state, it);
+    }
+}
+
+fn handle_text_key(state: &mut State, key: Key) {
+    let Some(Overlay::Prompt(Prompt::Text { ask, input, wrong: error })) = state.overlay_mut()
+    else {
+        return;
+    };
+    let question = *ask;
+    match key.code {
+        Code::Esc if question == Ask::Reason => submit(state, question, ""),
+        Code::Esc => state.clear_overlay(),
+        Code::Enter => {
+            let answer = input.value().trim().to_owned();
+            submit(state, question, &answer);
         }
-        Prompt::Leave(action) => {
-            let action = *action;
-            app::unsaved::answer(state, action, key);
+        _ => {
+            let is_full = input.value().chars().count() >= INPUT_LEN_MAX;
+            let would_overflow = is_full && matches!(key.code, Code::Char(_));
+            if !would_overflow {
+                type_into(input, key);
+            }
+            *error = None;
         }
     }
 }
 
-/// The letters of the variants come first, because the menu shows them.
+/// Handles a key in the menu of a class's fault variants. Their letters take precedence over
+/// commands, because the menu shows them.
 fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Option<Command>) {
-    let count = action::menu_variants(digit, state.scenario()).count();
-    let is_same_class = code == Code::Char(digit) || command == Some(Action::Class(digit).into());
-    let wanted = match code {
+    let mut variant = match code {
         Code::Char(letter) => action::offered_variant(digit, letter, state.scenario()),
         _ => None,
     };
-    let first = action::menu_variants(digit, state.scenario()).next().map(|(_, variant)| variant);
-    if let Some(variant) = wanted.or(first.filter(|_| is_same_class)) {
+    // Pressing the key of the class again chooses its first variant.
+    let is_class_key = code == Code::Char(digit) || command == Some(Action::Class(digit).into());
+    if variant.is_none() && is_class_key {
+        variant = action::menu_variants(digit, state.scenario()).next().map(|(_, first)| first);
+    }
+    if let Some(variant) = variant {
         state.clear_overlay();
         return app::update(state, Action::Inject(digit, variant.letter));
     }
+
+    let count = action::menu_variants(digit, state.scenario()).count();
     let selected = &mut state.app_mut().variant_index;
     match command {
         Some(Command::UP | Command::LEFT) => *selected = (*selected + count - 1) % count,
         Some(Command::DOWN | Command::RIGHT) => *selected = (*selected + 1) % count,
         Some(Command::OPEN) => {
-            let place = *selected;
-            choose(state, place);
+            let index = *selected;
+            choose(state, index);
         }
         Some(Command::BACK | Command::StepBack) => state.clear_overlay(),
         Some(command @ (Command::HELP | Command::PALETTE)) => app::perform(state, command),
@@ -129,25 +147,15 @@ fn handle_variant_key(state: &mut State, digit: char, code: Code, command: Optio
     }
 }
 
-fn submit(state: &mut State, asked: Ask, answer: &str) {
-    let done = match asked {
+/// Applies the answer to a text prompt. The prompt stays open if the answer is invalid.
+fn submit(state: &mut State, question: Ask, answer: &str) {
+    let result = match question {
         Ask::Reason => {
             state.clear_overlay();
-            controllers::drive_lesson::step(
-                state,
-                crate::lessons::Input::Reason(answer.to_owned()),
-            );
-            return;
+            return drive_lesson::step(state, Input::Reason(answer.to_owned()));
         }
-        Ask::Time if state.lab.as_ref().is_some_and(|lab| lab.incident.shown().is_some()) => {
-            state.shown_lab().map_or(Ok(()), |lab| crate::tui::incident::go_to(lab, answer))
-        }
-        Ask::Time => parse_time(answer).map(|span| {
-            if let Some(lab) = state.shown_lab() {
-                lab.go_to(Instant(span.0));
-            }
-        }),
-        Ask::Hands => controllers::navigate_talk::record_votes(state, answer),
+        Ask::Time => go_to_time(state, answer),
+        Ask::Hands => navigate_talk::record_votes(state, answer),
         Ask::Seed => match answer.parse::<u64>() {
             Ok(seed) => {
                 state.clear_overlay();
@@ -156,18 +164,40 @@ fn submit(state: &mut State, asked: Ask, answer: &str) {
             Err(_) => Err(format!("`{answer}` is not a seed. Enter a whole number, such as 7.")),
         },
     };
-    match (done, &mut state.over) {
-        (Ok(()), _) => state.clear_overlay(),
-        (Err(message), Some(Overlay::Prompt(Prompt::Text { wrong, .. }))) => *wrong = Some(message),
-        (Err(message), _) => state.say(message),
+
+    match result {
+        Ok(()) => state.clear_overlay(),
+        Err(message) => show_error(state, message),
     }
+}
+
+/// Shows an error in the open text prompt, or else as a toast.
+fn show_error(state: &mut State, message: String) {
+    match state.overlay_mut() {
+        Some(Overlay::Prompt(Prompt::Text { wrong: error, .. })) => *error = Some(message),
+        _ => state.say(message),
+    }
+}
+
+fn go_to_time(state: &mut State, typed: &str) -> Result<(), String> {
+    let is_incident = state.lab.as_ref().is_some_and(|lab| lab.incident.shown().is_some());
+    if is_incident {
+        let Some(lab) = state.shown_lab() else { return Ok(()) };
+        return incident::go_to(lab, typed);
+    }
+
+    let since_start = parse_time(typed)?;
+    if let Some(lab) = state.shown_lab() {
+        lab.go_to(Instant(since_start.0));
+    }
+    Ok(())
 }
 
 /// Reads a time. One without a unit is in seconds, as the clock shows it.
 fn parse_time(typed: &str) -> Result<Span, String> {
-    let is_bare = typed.ends_with(|last: char| last.is_ascii_digit());
+    let has_no_unit = typed.ends_with(|last: char| last.is_ascii_digit());
     match Span::parse(&format!("{typed}s")) {
-        Ok(time) if is_bare => Ok(time),
+        Ok(time) if has_no_unit => Ok(time),
         _ => Span::parse(typed),
     }
 }
@@ -175,40 +205,49 @@ fn parse_time(typed: &str) -> Result<Span, String> {
 /// Restarts the open run with `seed`, or with its current seed if `None`.
 pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
     let Some(lab) = &state.lab else { return };
-    let scenario = lab.scenario_for_restart().clone();
-    let name = lab.name.clone();
     let seed = seed.unwrap_or(lab.session().seed());
-    let tried = lab.classes_to_carry_over();
-    let (was_manual, shows_stage) = (lab.is_stopped(), lab.manual.shows_stage);
-    let run = match lab.session().custom_protocol() {
-        Some(custom) => {
-            let session = crate::lab::Session::with_protocol(scenario, seed, custom.clone());
-            Start::Replay { session: Box::new(session), name }
+    let tried_classes = lab.classes_to_carry_over();
+    let was_manual = lab.is_stopped();
+    let showed_stage = lab.manual.shows_stage;
+
+    let start = fresh_start(lab, seed);
+    state.open(start);
+
+    if let Some(lab) = state.shown_lab() {
+        if let Some(classes) = tried_classes {
+            lab.go_on_after(classes);
         }
-        None => Start::lab(scenario, seed, name),
-    };
-    state.open(match lab.incident.shown() {
-        Some(player) => Start::Incident { incident: player.incident, run: Box::new(run) },
-        None => run,
-    });
-    if let Some(tried) = tried
-        && let Some(lab) = state.shown_lab()
-    {
-        lab.go_on_after(tried);
-    }
-    if let Some(lab) = state.shown_lab().filter(|_| was_manual) {
-        lab.manual.shows_stage = shows_stage;
-        // A script stops the clock by itself.
-        if !lab.is_stopped() {
-            super::manual::toggle(state);
+        if was_manual {
+            lab.manual.shows_stage = showed_stage;
+            // A script stops the clock by itself.
+            if !lab.is_stopped() {
+                manual::toggle(state);
+            }
         }
     }
     state.say(format!("Restarted with seed {seed}."));
 }
 
-/// Switches the open run to its timeline branch at index `place`.
-fn choose_branch(state: &mut State, place: usize) {
+/// Returns a new run of the same scenario, with the same protocol and incident.
+fn fresh_start(lab: &Lab, seed: u64) -> Start {
+    let scenario = lab.scenario_for_restart().clone();
+    let name = lab.name.clone();
+    let run = match lab.session().custom_protocol() {
+        Some(protocol) => {
+            let session = Session::with_protocol(scenario, seed, protocol.clone());
+            Start::Replay { session: Box::new(session), name }
+        }
+        None => Start::lab(scenario, seed, name),
+    };
+    match lab.incident.shown() {
+        Some(player) => Start::Incident { incident: player.incident, run: Box::new(run) },
+        None => run,
+    }
+}
+
+/// Switches the open run to its timeline branch at `index`.
+fn choose_branch(state: &mut State, index: usize) {
     let Some(lab) = state.shown_lab() else { return };
-    let branch = lab.go_over(place).to_owned();
+    let branch = lab.go_over(index).to_owned();
     state.say(format!("Switched to {branch}."));
 }

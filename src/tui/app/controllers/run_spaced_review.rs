@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use super::shown_exercise_mut;
 use crate::lessons::{LESSONS, LessonProgress, Tutor, review_plan};
 use crate::tui::app::state::State;
 use crate::tui::lab::Lab;
@@ -14,17 +15,20 @@ fn saved_progress(state: &mut State) -> BTreeMap<String, LessonProgress> {
 
 /// Starts a review, or reports that nothing is due.
 pub(crate) fn open(state: &mut State) {
-    let (_, damage) = state.options.progress("");
+    // No lesson has an empty name, so this only checks whether the progress file can be read.
+    let (_, read_error) = state.options.progress("");
     let saved = saved_progress(state);
     let remaining = VecDeque::from(review_plan::due(&saved, (state.options.today)()));
     if remaining.is_empty() {
-        let nothing = "nothing is due: a review asks about built-in lessons that you have taken";
-        return state.say(damage.unwrap_or_else(|| nothing.to_owned()));
+        let nothing_due =
+            "nothing is due: a review asks about built-in lessons that you have taken";
+        return state.say(read_error.unwrap_or_else(|| nothing_due.to_owned()));
     }
-    let of = remaining.len();
-    next_question(state, Review { remaining, of, ..Review::default() });
-    if let Some(damage) = damage {
-        state.say(damage);
+
+    let question_count = remaining.len();
+    next_question(state, Review { remaining, of: question_count, ..Review::default() });
+    if let Some(message) = read_error {
+        state.say(message);
     }
 }
 
@@ -40,25 +44,31 @@ fn next_question(state: &mut State, mut review: Review) {
             return state.open_run(lab);
         }
     }
+    show_result(state, review);
+}
+
+fn show_result(state: &mut State, review: Review) {
     let today = (state.options.today)();
-    let next = review_plan::next_day(&saved_progress(state), today);
+    let next_review_day = review_plan::next_day(&saved_progress(state), today);
     state.home.listed = None;
-    state.replace_run(ReviewResult::new(review.results, today, next));
+    state.replace_run(ReviewResult::new(review.results, today, next_review_day));
 }
 
 /// Records the result of the current question and moves to the next.
 pub(crate) fn finish_question(state: &mut State) {
-    let Some(lesson) = state.shown_lab().and_then(|lab| lab.exercise_mut()) else { return };
-    let Some((topic, mut review)) = lesson.review.take() else { return };
-    let is_right = lesson.answered_correctly(topic.question);
+    let Some(exercise) = shown_exercise_mut(state) else { return };
+    let Some((topic, mut review)) = exercise.review.take() else { return };
+    let is_right = exercise.answered_correctly(topic.question);
     review.results.push((topic.lesson, is_right));
-    for (lesson, key) in topic.schedules() {
-        let mut kept = state.progress(lesson);
-        kept.reviewed(key, is_right, (state.options.today)());
-        if let Err(why) = (state.options.keep)(lesson, &kept) {
-            state.say(why);
+
+    for (lesson, step) in topic.schedules() {
+        let mut progress = state.progress(lesson);
+        progress.reviewed(step, is_right, (state.options.today)());
+        if let Err(reason) = (state.options.keep)(lesson, &progress) {
+            state.say(reason);
         }
     }
+
     state.home.listed = None;
     next_question(state, review);
 }

@@ -17,13 +17,14 @@ pub(super) fn resume(state: &mut State) {
 pub(in crate::tui::app) fn open(state: &mut State, stop: Stop) {
     match stop {
         Stop::FirstLesson => open_lesson(state, FIRST_LESSON, Stop::Class(0)),
-        Stop::Class(place) => state.replace_run(ClassTour::at(place)),
+        Stop::Class(index) => state.replace_run(ClassTour::at(index)),
         Stop::LastLesson => {
             let next = Stop::after_path(&|name| state.options.saved(name));
             open_lesson(state, LAST_LESSON, next);
         }
         Stop::Rest(name) => return drive_lesson::open(state, name),
     }
+
     if let Err(reason) = (state.options.keep)(PROGRESS_NAME, &stop.progress()) {
         state.say(reason);
     }

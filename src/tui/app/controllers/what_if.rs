@@ -5,7 +5,7 @@ use crate::causes::RunVariant;
 use crate::incidents::Obstacle;
 use crate::lab::what_if::dial::{Dial, Direction};
 use crate::lab::what_if::settings::Settings;
-use crate::tui::app::state::{Overlay, State};
+use crate::tui::app::state::State;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
@@ -19,30 +19,44 @@ const GONE: &str = "That comparison is no longer available.";
 pub(crate) fn open_menu(state: &mut State) {
     let Some(lab) = &state.lab else { return };
     let (groups, items): (Vec<_>, Vec<_>) = lab.comparisons().into_iter().unzip();
+
     // Enter alone takes the hint's suggestion, or else shows what the latest fault has done.
-    // A slide may have held single messages, which are no faults to its audience.
-    let is_of_class =
-        |id| lab.faults.iter().all(|(fault, _)| fault.id != id || fault.spec.sentence().is_none());
-    let is_removal = |row: &RunVariant| matches!(row, RunVariant::Without(id, _) if !state.is_presenting() || is_of_class(*id));
-    let selected = match items.iter().position(is_removal) {
-        Some(without) if !lab.has_suggested_comparison() => without,
+    let first_removal = items.iter().position(|row| removes_fault(lab, row, state.is_presenting()));
+    let selected = match first_removal {
+        Some(index) if !lab.has_suggested_comparison() => index,
         _ => 0,
     };
+
     state.app_mut().comparison_groups = groups;
     state.ask(Prompt::Other { items, selected });
 }
 
+/// Returns whether a row of the menu leaves out something that the user regards as a fault.
+fn removes_fault(lab: &Lab, row: &RunVariant, is_presenting: bool) -> bool {
+    let RunVariant::Without(id, _) = row else { return false };
+    if !is_presenting {
+        return true;
+    }
+    // A slide may have held single messages, which are no faults to its audience.
+    let is_scripted =
+        lab.faults.iter().any(|(fault, _)| fault.id == *id && fault.spec.sentence().is_some());
+    !is_scripted
+}
+
 /// Opens the comparison in a row of the menu, or asks for the value of its number.
-pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, place: usize) {
-    if let Some(setting) = items.get(place).and_then(unfinished_setting).map(str::to_owned) {
+pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, index: usize) {
+    if let Some(setting) = items.get(index).and_then(unfinished_setting).map(str::to_owned) {
         // The menu returns if the user gives no value.
-        state.ask(Prompt::Other { items, selected: place });
+        state.ask(Prompt::Other { items, selected: index });
         return palette_keys::open(state, &setting);
     }
+
+    let is_presenting = state.is_presenting();
     let Some(lab) = &mut state.lab else { return };
-    match items.get(place).and_then(|item| lab.open_comparison(item)) {
+    let Some(variant) = items.get(index) else { return state.say(GONE) };
+    match lab.open_comparison(variant) {
         // The slide comes back unchanged, so nothing is lost if its run goes on.
-        Some(()) => lab.running |= state.show.is_some() && lab.is_stopped(),
+        Some(()) => lab.running |= is_presenting && lab.is_stopped(),
         None => state.say(GONE),
     }
 }
@@ -50,49 +64,68 @@ pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, place: usize) {
 /// Makes the number of the open comparison smaller or larger.
 pub(crate) fn nudge(state: &mut State, direction: Direction) {
     if let Some(dial) = state.lab.as_deref().and_then(Lab::dial).cloned() {
-        turn(state, &dial, direction);
+        turn_dial(state, &dial, direction);
     }
 }
 
 /// Compares the run with the next value of the number in a row of the menu.
 pub(super) fn nudge_row(state: &mut State, row: &RunVariant, direction: Direction) {
     let Some(lab) = state.lab.as_deref() else { return };
-    let settings = Settings::of(lab.session());
-    let present =
-        unfinished_setting(row).and_then(|text| settings.named(text.trim_end_matches('=')));
-    match present.and_then(|own| Dial::of(&format!("{} = {}", own.name, settings.number(own)))) {
-        Some(dial) => turn(state, &dial, direction),
+    match dial_of_row(lab, row) {
+        Some(dial) => turn_dial(state, &dial, direction),
         None => state.say("This row has no number to change."),
     }
 }
 
-fn turn(state: &mut State, dial: &Dial, direction: Direction) {
-    let Some(lab) = &mut state.lab else { return };
+/// Returns a dial at the run's present value of the row's number, if the row has one.
+fn dial_of_row(lab: &Lab, row: &RunVariant) -> Option<Dial> {
+    let name = unfinished_setting(row)?.trim_end_matches('=');
+    let settings = Settings::of(lab.session());
+    let setting = settings.named(name)?;
+    Dial::of(&format!("{} = {}", setting.name, settings.number(setting)))
+}
+
+/// Shows the run with the dial's next value in the given direction.
+fn turn_dial(state: &mut State, dial: &Dial, direction: Direction) {
+    let Some(lab) = &state.lab else { return };
     let Some(turned) = lab.turned(dial, direction) else {
-        let way = if direction == Direction::Smaller { "smaller" } else { "larger" };
-        return state.say(format!("The run accepts nothing {way} than {}.", dial.setting()));
+        let adjective = if direction == Direction::Smaller { "smaller" } else { "larger" };
+        return state.say(format!("The run accepts nothing {adjective} than {}.", dial.setting()));
     };
-    let note = turned
-        .partner
-        .as_ref()
-        .map(|partner| format!("{} also needs {partner}.", turned.setting()));
-    state.over = None;
-    if lab.incident.shown().is_some() {
-        let Some(mut changed) = lab.incident_with(turned) else { return state.say(GONE) };
-        // One key still leads back to the run from before all the changes.
-        if let Some(earlier) = lab.take_earlier() {
-            changed.keep_earlier(earlier);
-        }
-        state.open_run(changed);
-    } else if lab.compare_dial(turned).is_none() {
+    let is_incident = lab.incident.shown().is_some();
+
+    state.clear_overlay();
+    if is_incident {
+        reopen_incident_with(state, turned);
+    } else {
+        compare_with(state, turned);
+    }
+}
+
+fn reopen_incident_with(state: &mut State, dial: Dial) {
+    let Some(lab) = &mut state.lab else { return };
+    let Some(mut changed) = lab.incident_with(dial) else { return state.say(GONE) };
+    // One key still leads back to the run from before all the changes.
+    if let Some(earlier) = lab.take_earlier() {
+        changed.keep_earlier(earlier);
+    }
+    state.open_run(changed);
+}
+
+fn compare_with(state: &mut State, dial: Dial) {
+    let Some(lab) = &mut state.lab else { return };
+    let partner_note =
+        dial.partner.as_ref().map(|partner| format!("{} also needs {partner}.", dial.setting()));
+    let is_opened = lab.compare_dial(dial).is_some();
+    if !is_opened {
         state.say(GONE);
-    } else if let Some(note) = note {
+    } else if let Some(note) = partner_note {
         state.say(note);
     }
 }
 
 /// Reads the settings of the run in front, or says why there are none to change.
-pub(super) fn form(state: &State) -> Result<SettingForm, &'static str> {
+pub(super) fn setting_form(state: &State) -> Result<SettingForm, &'static str> {
     let lab = match state.front() {
         Front::Home | Front::Board(_) | Front::Screen(_) => {
             return Err("A setting changes a run. Open the lab first.");
@@ -107,38 +140,44 @@ pub(super) fn form(state: &State) -> Result<SettingForm, &'static str> {
         | Front::Manual(lab)
         | Front::Slide(lab, _) => lab,
     };
-    match Command::from(Action::Compare).unavailable_reason(&state.context()) {
-        Some(reason) => Err(reason),
-        None => Ok(SettingForm::of(
-            lab.session(),
-            lab.incident.shown().is_some() || lab.incident.is_parked(),
-        )),
+    if let Some(reason) = Command::from(Action::Compare).unavailable_reason(&state.context()) {
+        return Err(reason);
     }
+
+    let is_incident = lab.incident.shown().is_some() || lab.incident.is_parked();
+    Ok(SettingForm::of(lab.session(), is_incident))
 }
 
 /// Compares the run with the typed settings. Wrong ones stay in the search, above their reason.
 pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
-    let is_valid =
-        |form: &mut Result<SettingForm, _>| form.as_ref().is_ok_and(SettingForm::is_valid);
-    let Some(Ok(form)) = state.app_mut().settings.take_if(is_valid) else { return };
-    state.app_mut().history.add(entry.all);
-    state.close_overlay();
-    if matches!(state.overlay(), Some(Overlay::Why)) {
-        open_explanation::close(state);
+    let is_valid = matches!(&state.app().settings, Some(Ok(form)) if form.is_valid());
+    if !is_valid {
+        return;
     }
-    state.clear_overlay();
+    let Some(Ok(form)) = state.app_mut().settings.take() else { return };
+    state.app_mut().history.add(entry.all);
+
+    close_search_and_overlay_beneath(state);
     navigate_talk::take_over_run(state, Action::Compare.into());
+
+    let is_presenting = state.is_presenting();
     let Some(lab) = &mut state.lab else { return };
     if let Some(changed) = lab.changed_incident(&form.settings, entry.all) {
         return open_changed_run(state, changed, "This run has your settings.");
     }
     match lab.compare_settings(&form.settings, entry.all) {
         // Only playing a script shows whether its lines still fit.
-        Some(()) => {
-            lab.running |= lab.is_stopped() && (state.show.is_some() || lab.follows_script());
-        }
+        Some(()) => lab.running |= lab.is_stopped() && (is_presenting || lab.follows_script()),
         None => state.say(GONE),
     }
+}
+
+fn close_search_and_overlay_beneath(state: &mut State) {
+    state.close_overlay();
+    if open_explanation::is_open(state) {
+        open_explanation::close(state);
+    }
+    state.clear_overlay();
 }
 
 /// Replaces the open run with the other run of its comparison.
@@ -173,15 +212,19 @@ pub(crate) fn repair(state: &mut State) {
 fn replace_run(state: &mut State, changed: Lab) -> bool {
     let earlier = state.lab.take();
     state.open_run(changed);
-    let (Some(lab), Some(earlier), None) = (&mut state.lab, earlier, state.show.as_deref()) else {
+    if state.is_presenting() {
         return false;
-    };
+    }
+
+    let Some(earlier) = earlier else { return false };
+    let Some(lab) = &mut state.lab else { return false };
     lab.keep_earlier(earlier);
     true
 }
 
 pub(super) fn open_changed_run(state: &mut State, changed: Lab, message: &str) {
-    if !replace_run(state, changed) {
+    let keeps_earlier_run = replace_run(state, changed);
+    if !keeps_earlier_run {
         return state.say(message);
     }
     let back = state.keymap.key(Action::Back);
@@ -190,14 +233,17 @@ pub(super) fn open_changed_run(state: &mut State, changed: Lab, message: &str) {
 
 /// Returns to the run that the open one was changed from. Asks first if that would lose anything.
 pub(super) fn return_to_earlier_run(state: &mut State) {
-    let go_back = |state: &mut State| {
-        state.lab = state.lab.as_deref_mut().and_then(Lab::take_earlier);
-        state.after_run_changed();
-        state.say("This is the run from before the change.");
-    };
     if state.lab.as_deref().is_some_and(Lab::has_unsaved_actions) {
-        state.discard_run(go_back);
+        state.discard_run(restore_earlier_run);
     } else {
-        go_back(state);
+        restore_earlier_run(state);
     }
+}
+
+fn restore_earlier_run(state: &mut State) {
+    if let Some(lab) = &mut state.lab {
+        state.lab = lab.take_earlier();
+    }
+    state.after_run_changed();
+    state.say("This is the run from before the change.");
 }
