@@ -20,7 +20,7 @@ use crate::tui::views::view_inputs::Selection;
 const MISS_US: u64 = 6_000_000;
 /// The least time before any result, in which the learner can see what has happened.
 const SHORTEST_US: u64 = 4_000_000;
-/// The time for the rest of the way.
+/// The time in which a hurried attempt plays to its end.
 const HURRY_US: u64 = 1_500_000;
 /// No sentence leads the eye through the first task's frames, so they are slower than a lesson's.
 const FRAMES_SLOWDOWN: u64 = 2;
@@ -46,8 +46,9 @@ pub(crate) struct Attempt {
     outlook: Option<Outlook>,
     /// The time of the learner's latest command.
     acted_at: Instant,
-    /// The time since that command, and that for which the clock has hurried.
+    /// The real time since that command.
     played_us: u64,
+    /// The real time for which the clock has hurried.
     hurried_us: u64,
     /// Whether the run is shown again, and so is not cut short.
     is_replay: bool,
@@ -85,14 +86,12 @@ impl Attempt {
     }
 }
 
-/// Chooses the part of a goal to name among those that never hold. The screen must bear it out, so
-/// it should be `unmet_now` too. A condition that the fault has broken says more than a missing event.
-fn telling_part(never: &[Predicate], unmet_now: &[Predicate]) -> Option<Predicate> {
-    let rank = |part: &&Predicate| {
-        let is_condition = matches!(part, Predicate::Not(_));
-        (!unmet_now.contains(part), !is_condition)
-    };
-    never.iter().min_by_key(rank).cloned()
+/// Chooses which part of a missed goal the result names. The screen must confirm it, so it should be
+/// `unmet_now` too. A condition that the fault has broken says more than a missing event.
+fn part_to_report(never_met: &[Predicate], unmet_now: &[Predicate]) -> Option<Predicate> {
+    let is_condition = |part: &Predicate| matches!(part, Predicate::Not(_));
+    // `false` sorts first.
+    never_met.iter().min_by_key(|part| (!unmet_now.contains(part), !is_condition(part))).cloned()
 }
 
 impl Lab {
@@ -101,7 +100,7 @@ impl Lab {
     }
 
     fn attempt_mut(&mut self) -> Option<&mut Attempt> {
-        self.exercise_mut().filter(|lesson| lesson.leads())?.attempt.as_mut()
+        self.exercise_mut().filter(|exercise| exercise.leads())?.attempt.as_mut()
     }
 
     pub(crate) fn has_reached_goal(&self) -> bool {
@@ -129,22 +128,25 @@ impl Lab {
 
     /// Begins an attempt if the lesson has come to a task of the course, and drops that of another step.
     pub(super) fn sync_attempt(&mut self) {
-        let Some(lesson) = self.exercise_mut() else { return };
-        let step = lesson.tutor().step_index();
-        lesson.attempt.take_if(|attempt| attempt.step != step);
-        if lesson.attempt.is_some() || lesson.course_task().is_none() {
+        let Some(exercise) = self.exercise_mut() else { return };
+        let step = exercise.tutor().step_index();
+        exercise.attempt.take_if(|attempt| attempt.step != step);
+        if exercise.attempt.is_some() || exercise.course_task().is_none() {
             return;
         }
-        lesson.attempt = Some(Attempt { step, ..Attempt::default() });
-        lesson.tutor.leave_attempts_to_caller();
-        let is_solved = lesson.tutor().is_closed();
-        if !lesson.is_first_task() {
+
+        exercise.attempt = Some(Attempt { step, ..Attempt::default() });
+        exercise.tutor.leave_attempts_to_caller();
+        let is_solved = exercise.tutor().is_closed();
+        if !exercise.is_first_task() {
             self.session.name_as_in_lab();
         }
+
         self.pacing = Pacing::default();
         self.aim = Selection::Nothing;
         self.mark = None;
         self.record_frames();
+
         if is_solved {
             self.play_command();
             self.look_ahead_to_goal(&mut || false);
@@ -154,16 +156,20 @@ impl Lab {
 
     /// Plays what the learner's latest command leads to.
     pub(super) fn play_command(&mut self) {
-        let Some(lesson) = self.guide.as_deref_mut().filter(|lesson| lesson.leads()) else {
+        let Some(exercise) = self.guide.as_deref_mut() else { return };
+        if !exercise.leads() {
             return;
-        };
-        let Some(Attempt { step, frames, .. }) = lesson.attempt.take() else { return };
-        lesson.attempt = Some(Attempt {
+        }
+        let Some(previous) = exercise.attempt.take() else { return };
+
+        let lookahead = exercise.tutor().lookahead(&self.session);
+        let acted_at = self.session.commands().last().map_or(Instant::ZERO, |(at, _)| *at);
+        exercise.attempt = Some(Attempt {
             phase: Phase::Playing,
-            step,
-            lookahead: Some(Box::new(lesson.tutor().lookahead(&self.session))),
-            acted_at: self.session.commands().last().map_or(Instant::ZERO, |(at, _)| *at),
-            frames,
+            step: previous.step,
+            lookahead: Some(Box::new(lookahead)),
+            acted_at,
+            frames: previous.frames,
             ..Attempt::default()
         });
         self.running = true;
@@ -189,28 +195,35 @@ impl Lab {
     }
 
     fn record_frames(&mut self) {
-        let Some(lesson) = self.leading_lesson().filter(|lesson| lesson.is_first_task()) else {
+        let Some(exercise) = self.leading_lesson() else { return };
+        if !exercise.is_first_task() {
             return;
-        };
-        let Some((index, _)) = lesson.course_task() else { return };
-        let start = lesson.tutor().start_of_step(index);
+        }
+        let Some((task_index, _)) = exercise.course_task() else { return };
+
+        let start = exercise.tutor().start_of_step(task_index);
         let frames = course_task::first_frames(&self.session, start);
         if let Some(attempt) = self.attempt_mut() {
             attempt.frames = frames;
         }
     }
 
+    /// Runs the copy ahead until it is known whether the goal will be reached, or `out_of_time`.
     pub(super) fn look_ahead_to_goal(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         let Some(attempt) = self.attempt_mut() else { return };
         let Some(lookahead) = &mut attempt.lookahead else { return };
-        attempt.outlook = lookahead.work(STEPS_PER_SLICE);
-        while attempt.outlook.is_none() && !out_of_time() {
+        loop {
             attempt.outlook = lookahead.work(STEPS_PER_SLICE);
-        }
-        if attempt.outlook.is_none() {
-            return;
+            if attempt.outlook.is_some() {
+                break;
+            }
+            if out_of_time() {
+                return;
+            }
         }
         attempt.lookahead = None;
+
+        // The first task's frames are recorded from the whole run, and then played from the start.
         if !attempt.frames.is_empty() {
             attempt.played_us = 0;
             self.run_to_attempt_end();
@@ -226,81 +239,101 @@ impl Lab {
     /// Returns the time at which the attempt stops playing, as far as that is known.
     pub(super) fn attempt_end(&self) -> Option<Instant> {
         let attempt = self.attempt()?;
-        let usual = attempt.acted_at + VERDICT_PERIOD;
+        let default_end = attempt.acted_at + VERDICT_PERIOD;
         if !attempt.frames.is_empty() {
-            return attempt.outlook.as_ref().map(|_| attempt.goal_time().unwrap_or(usual));
+            return match attempt.outlook.as_ref()? {
+                Outlook::Reaches(goal_time) => Some(*goal_time),
+                Outlook::Misses(_) => Some(default_end),
+            };
         }
-        let verdict = self.narration_of_attempt().map_or(usual, |told| told.walkthrough.verdict_at);
-        Some(verdict.max(attempt.goal_time().unwrap_or_default()))
+
+        let narration = self.narration_of_attempt();
+        let verdict_at =
+            narration.map_or(default_end, |narration| narration.walkthrough.verdict_at);
+        Some(verdict_at.max(attempt.goal_time().unwrap_or_default()))
     }
 
-    /// Returns the narration of the learner's latest fault, which a replay has yet to come to.
+    /// Returns the narration of the learner's latest fault. A replay has none until it gets there.
     fn narration_of_attempt(&self) -> Option<&Narration> {
         let acted_at = self.attempt()?.acted_at;
-        self.pacing
-            .narrator
-            .narration
-            .as_ref()
-            .filter(|told| told.walkthrough.occasion.at >= acted_at)
+        let narration = self.pacing.narrator.narration.as_ref()?;
+        (narration.walkthrough.occasion.at >= acted_at).then_some(narration)
     }
 
     /// Returns whether the lab's own pace would keep the learner waiting for the result.
     pub(super) fn is_attempt_hurrying(&self) -> bool {
-        self.attempt().is_some_and(|attempt| {
-            let is_overdue = attempt.is_cut_short()
-                || self.narration_of_attempt().is_some_and(Narration::has_verdict);
-            !attempt.frames.is_empty() || is_overdue && !self.pace.is_by_hand()
-        })
+        let Some(attempt) = self.attempt() else { return false };
+        if !attempt.frames.is_empty() {
+            return true;
+        }
+        let is_overdue = attempt.is_cut_short()
+            || self.narration_of_attempt().is_some_and(Narration::has_verdict);
+        is_overdue && !self.pace.is_by_hand()
     }
 
+    /// Returns how far a tick must go for the attempt to reach its end within `HURRY_US`.
     pub(super) fn pace_by_attempt(&mut self, real_us: u64) -> Stride {
         let now = self.session.clock();
-        let rest = self.attempt_end().map_or(Span::ZERO, |end| end.since(now));
+        let remaining = self.attempt_end().map_or(Span::ZERO, |end| end.since(now));
         let Some(attempt) = self.attempt_mut() else { return Stride::default() };
-        let left_us = HURRY_US.saturating_sub(attempt.hurried_us).max(real_us).max(1);
+        let real_us_left = HURRY_US.saturating_sub(attempt.hurried_us).max(real_us).max(1);
         attempt.hurried_us += real_us;
-        if rest > Span::ZERO {
+
+        if remaining > Span::ZERO {
             self.leave_shots();
-            self.pace.catch_up(rest, left_us);
+            self.pace.catch_up(remaining, real_us_left);
         }
-        Stride { target: Some(now + Span((rest.0 * real_us).div_ceil(left_us))), limit: None }
+        let share_of_tick = Span((remaining.0 * real_us).div_ceil(real_us_left));
+        Stride { target: Some(now + share_of_tick), limit: None }
     }
 
     /// Adds a tick of playback to the attempt, and gives the result if its walkthrough has been told.
     pub(super) fn follow_attempt(&mut self, real_us: u64) {
-        let Some(attempt) = self.attempt_mut().filter(|own| own.phase == Phase::Playing) else {
+        let Some(attempt) = self.attempt_mut() else { return };
+        if attempt.phase != Phase::Playing {
             return;
-        };
+        }
+
         attempt.played_us += real_us;
-        let is_known = attempt.outlook.is_some();
-        let is_film_over = attempt.frames_us().is_none();
-        let needs_no_verdict = !attempt.frames.is_empty() || attempt.is_cut_short();
-        let is_seen = attempt.played_us >= SHORTEST_US;
         self.move_verdict_to_goal();
-        let narrator = &self.pacing.narrator;
-        let is_told = needs_no_verdict
-            || !self.follows_topic()
-            || narrator.narration.as_ref().is_none_or(Narration::has_verdict);
-        let has_arrived = self.attempt_end().is_some_and(|end| self.session.clock() >= end);
-        if is_known && is_seen && is_film_over && is_told && has_arrived && !narrator.is_searching()
-        {
+        if self.has_attempt_played_out() {
             self.conclude_attempt();
         }
     }
 
+    /// Returns whether the learner has seen all that comes before the result.
+    fn has_attempt_played_out(&self) -> bool {
+        let Some(attempt) = self.attempt() else { return false };
+        let is_playing_frames = attempt.frames_us().is_some();
+        if attempt.outlook.is_none() || attempt.played_us < SHORTEST_US || is_playing_frames {
+            return false;
+        }
+
+        let narrator = &self.pacing.narrator;
+        let needs_verdict =
+            attempt.frames.is_empty() && !attempt.is_cut_short() && self.follows_topic();
+        let is_narration_over = narrator.narration.as_ref().is_none_or(Narration::has_verdict);
+        if narrator.is_searching() || (needs_verdict && !is_narration_over) {
+            return false;
+        }
+
+        self.attempt_end().is_some_and(|end| self.session.clock() >= end)
+    }
+
     fn move_verdict_to_goal(&mut self) {
-        let (Some(attempt), Some(_)) = (self.attempt(), self.narration_of_attempt()) else {
+        let Some(attempt) = self.attempt() else { return };
+        if self.narration_of_attempt().is_none() {
             return;
-        };
-        let at = match attempt.outlook {
-            Some(Outlook::Reaches(at)) => at,
+        }
+        let verdict_at = match attempt.outlook {
+            Some(Outlook::Reaches(goal_time)) => goal_time,
             // The long wait for a detector's verdict would flatten its chart.
             Some(Outlook::Misses(_)) if self.session.facts().acts_over_seconds => {
                 attempt.acted_at + VERDICT_PERIOD
             }
             _ => return,
         };
-        self.pacing.narrator.move_verdict(at);
+        self.pacing.narrator.move_verdict(verdict_at);
     }
 
     /// Goes to the result at once.
@@ -319,37 +352,44 @@ impl Lab {
     }
 
     fn run_to_attempt_end(&mut self) {
-        let Some(end) = self.attempt_end().filter(|end| *end > self.session.clock()) else {
+        let Some(end) = self.attempt_end() else { return };
+        if end <= self.session.clock() {
             return;
-        };
-        // The tutor stops once, at the goal.
-        for _ in 0..2 {
-            self.advance_slice(end, u64::MAX);
         }
+        // The tutor stops once, at the goal, so it may take a second call to reach the end.
+        self.advance_slice(end, u64::MAX);
+        self.advance_slice(end, u64::MAX);
         self.refresh();
     }
 
+    /// Judges the attempt, and pauses the run on its result.
     fn conclude_attempt(&mut self) {
         let effect = self.effect_of_attempt();
-        let Some(lesson) = self.guide.as_deref_mut() else { return };
-        lesson.tutor.judge(&self.session);
-        let phase = match lesson.tutor().faults_left(&self.session) {
-            _ if lesson.tutor().is_closed() => Phase::Reached,
-            Some(0) => Phase::Missed,
-            _ => Phase::Unfinished,
+        let Some(exercise) = self.guide.as_deref_mut() else { return };
+        exercise.tutor.judge(&self.session);
+
+        let tutor = exercise.tutor();
+        let phase = if tutor.is_closed() {
+            Phase::Reached
+        } else if tutor.faults_left(&self.session) == Some(0) {
+            Phase::Missed
+        } else {
+            Phase::Unfinished
         };
-        let unmet_now = lesson.tutor().unmet_parts(&self.session);
-        let Some(attempt) = &mut lesson.attempt else { return };
+        let unmet_now = tutor.unmet_parts(&self.session);
+
+        let Some(attempt) = &mut exercise.attempt else { return };
         attempt.phase = phase;
         attempt.effect = effect;
         attempt.unmet = match &attempt.outlook {
-            Some(Outlook::Misses(never)) => telling_part(never, &unmet_now),
+            Some(Outlook::Misses(never_met)) => part_to_report(never_met, &unmet_now),
             _ => unmet_now.into_iter().next(),
         };
         if phase == Phase::Missed {
             // The result quotes the first hint.
-            lesson.show_hints(&mut self.session, 1);
+            exercise.show_hints(&mut self.session, 1);
         }
+
         self.running = false;
         self.pacing.narrator.conclude();
         self.refresh();

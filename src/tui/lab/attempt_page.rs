@@ -7,6 +7,7 @@ use crate::faults;
 use crate::lab::Session;
 use crate::lab::assessment::Assessment;
 use crate::lessons::conditions::predicate::{LifeName, StageName};
+use crate::lessons::format::Task;
 use crate::lessons::page_content::{Block, Offer, Reply};
 use crate::lessons::{Input, Predicate};
 use crate::narration::walkthrough::{Containment, wording};
@@ -17,17 +18,20 @@ use crate::oracles::failures::{available, windowed_slos};
 use crate::oracles::progress::consensus_progress;
 use crate::tui::widgets::assessment_text;
 
+/// Why commands are refused while an attempt plays.
+pub(super) const WATCH: &str = "watch what the fault does, or press x to skip ahead";
+
 /// Says that a property is not violated. Some violations are a matter of degree, and the picture may
 /// show a little of them.
 fn missing_violation(id: &str) -> String {
-    let plain = [
+    let plain_clauses = [
         (consensus_progress::KIND.property, "the service has not stopped"),
         (in_doubt::IN_DOUBT_PROPERTY.kind.property, "each doubt ends after a moment"),
         (windowed_slos::SERVED.property, "most requests are still served"),
         (available::KIND.property, "no request has failed"),
         (integrity::KIND.property, "no corrupt value has spread"),
     ];
-    if let Some((_, clause)) = plain.into_iter().find(|(own, _)| *own == id) {
+    if let Some((_, clause)) = plain_clauses.into_iter().find(|(property, _)| *property == id) {
         return clause.to_owned();
     }
     let names = display_names::all().find(|names| names.id == id);
@@ -35,10 +39,10 @@ fn missing_violation(id: &str) -> String {
 }
 
 /// Says that a part of a goal does not hold.
-fn unmet(part: &Predicate) -> String {
+fn describe_unmet(part: &Predicate) -> String {
     let clause = match part {
         Predicate::Found(id) => missing_violation(id),
-        Predicate::Any(parts) if !parts.is_empty() => return unmet(&parts[0]),
+        Predicate::Any(parts) if !parts.is_empty() => return describe_unmet(&parts[0]),
         Predicate::Not(broken) => match &**broken {
             Predicate::Life { who, is: LifeName::Down } | Predicate::Returned(who) => {
                 format!("{who} has crashed")
@@ -59,6 +63,14 @@ fn unmet(part: &Predicate) -> String {
     format!("Not the goal: {clause}.")
 }
 
+/// Says what the fault did, which part of the goal it missed, and the first hint.
+fn reply_to_miss(task: &Task, attempt: &Attempt) -> Block {
+    let unmet = attempt.unmet.as_ref().map(describe_unmet).unwrap_or_default();
+    let first_hint = task.hints.first().map_or("", String::as_str);
+    let text = format!("{} {unmet} {first_hint}", attempt.effect);
+    Block::Reply { to: Reply::Wrong, misconception: None, text: text.trim().to_owned() }
+}
+
 fn offer(input: Input, key: &str, does: &'static str) -> Offer {
     Offer { input, key: key.to_owned(), does }
 }
@@ -67,28 +79,25 @@ impl Lab {
     /// Says how far the latest fault has got on the way to a failure.
     pub(super) fn effect_of_attempt(&self) -> String {
         let run = Assessment::with_scene(&self.session, &self.scene);
-        let Some(fault) = run.faults.last() else { return String::new() };
+        let Some(latest) = run.faults.last() else { return String::new() };
         if self.leading_lesson().is_some_and(LessonController::is_first_task) {
             return String::new();
         }
-        let containment = Containment::of(&run, self.subject().steps());
-        let error = run.error().cloned().or_else(|| run.direct_error());
-        let effect = match (run.failure(), containment, error) {
-            _ if fault.activated.is_none() => "has had no effect: it is latent".to_owned(),
-            (Some(failure), ..) => {
-                let text = assessment_text::failure(&run, failure, &run.current.requests);
-                let size = text.details.into_iter().next().unwrap_or(text.name);
-                format!("led to a failure ({size})")
-            }
-            (None, Some(containment), _) => {
-                format!("was contained {}", wording::containment(&self.session, &containment))
-            }
-            (None, _, Some(error)) => {
-                format!("led only to an error ({})", assessment_text::error(&run, &error).name)
-            }
-            (None, _, None) => "has done no harm".to_owned(),
+
+        let effect = if latest.activated.is_none() {
+            "has had no effect: it is latent".to_owned()
+        } else if let Some(failure) = run.failure() {
+            let description = assessment_text::failure(&run, failure, &run.current.requests);
+            let size = description.details.into_iter().next().unwrap_or(description.name);
+            format!("led to a failure ({size})")
+        } else if let Some(containment) = Containment::of(&run, self.subject().steps()) {
+            format!("was contained {}", wording::containment(&self.session, &containment))
+        } else if let Some(error) = run.error().cloned().or_else(|| run.direct_error()) {
+            format!("led only to an error ({})", assessment_text::error(&run, &error).name)
+        } else {
+            "has done no harm".to_owned()
         };
-        format!("Your fault ({}) {effect}.", faults::variant(&fault.fault.spec).title())
+        format!("Your fault ({}) {effect}.", faults::variant(&latest.fault.spec).title())
     }
 }
 
@@ -96,62 +105,66 @@ impl LessonController {
     /// Replaces the tutor's page, which would give the result before the learner has seen the run.
     pub(super) fn write_attempt(&mut self, session: &Session) {
         let Some(attempt) = self.attempt() else { return };
+        let is_playing = attempt.phase == Phase::Playing;
         let blocks = self.attempt_blocks(attempt, session);
         let mut offers = self.attempt_offers(attempt);
-        let locked = match attempt.phase {
-            Phase::Playing if self.page.locked.is_some() || session.in_past() => Some(WATCH),
-            _ => self.page.locked,
-        };
-        self.page.offers.retain(|own| matches!(own.input, Input::Back | Input::FreePlay));
+
+        // These are the only keys of the tutor's page that still apply.
+        self.page.offers.retain(|offer| matches!(offer.input, Input::Back | Input::FreePlay));
         offers.append(&mut self.page.offers);
+
         self.page.blocks = blocks;
         self.page.offers = offers;
-        self.page.locked = locked;
+        if is_playing && (self.page.locked.is_some() || session.in_past()) {
+            self.page.locked = Some(WATCH);
+        }
     }
 
     fn attempt_blocks(&self, attempt: &Attempt, session: &Session) -> Vec<Block> {
-        let Some((index, task)) = self.course_task() else { return Vec::new() };
-        let tutor = self.tutor();
-        let mut text = task.task.clone();
-        if let (Some(left), Some(most @ 2..)) = (tutor.faults_left(session), task.faults)
-            && attempt.phase != Phase::Reached
-        {
-            text = format!("{text} Faults left: {left} of {most}.");
-        }
-        let mut blocks = vec![Block::Task { text, done: attempt.phase == Phase::Reached }];
-        let reply = |to, text| Block::Reply { to, misconception: None, text };
-        let unmet = attempt.unmet.as_ref().map(unmet).unwrap_or_default();
+        let Some((task_index, task)) = self.course_task() else { return Vec::new() };
+        let mut blocks = vec![self.task_block(task, attempt, session)];
+
         match attempt.phase {
-            Phase::Reached => {
-                let to = if tutor.has_shown_solution(index) { Reply::Told } else { Reply::Right };
-                let text =
-                    self.task_explanation().or_else(|| self.next_premise()).unwrap_or_default();
-                blocks.push(reply(to, text.to_owned()));
-            }
-            Phase::Missed => {
-                let need = task.hints.first().map_or("", String::as_str);
-                blocks.push(reply(
-                    Reply::Wrong,
-                    format!("{} {unmet} {need}", attempt.effect).trim().to_owned(),
-                ));
-            }
+            Phase::Reached => blocks.push(self.reply_to_success(task_index)),
+            Phase::Missed => blocks.push(reply_to_miss(task, attempt)),
             Phase::Unfinished => blocks.push(Block::Text(attempt.effect.clone())),
             Phase::Choosing | Phase::Playing => {}
         }
-        let number = tutor.hints_shown();
-        if number > 0 && matches!(attempt.phase, Phase::Choosing | Phase::Unfinished) {
-            let text = task.hints[number - 1].clone();
-            blocks.push(Block::Hint { number, of: task.hints.len(), text });
+
+        let hints_shown = self.tutor().hints_shown();
+        if hints_shown > 0 && matches!(attempt.phase, Phase::Choosing | Phase::Unfinished) {
+            let text = task.hints[hints_shown - 1].clone();
+            blocks.push(Block::Hint { number: hints_shown, of: task.hints.len(), text });
         }
         blocks
     }
 
+    /// States the task and, if it allows several faults, how many are left.
+    fn task_block(&self, task: &Task, attempt: &Attempt, session: &Session) -> Block {
+        let done = attempt.phase == Phase::Reached;
+        let mut text = task.task.clone();
+        if !done
+            && let Some(allowed @ 2..) = task.faults
+            && let Some(left) = self.tutor().faults_left(session)
+        {
+            text = format!("{text} Faults left: {left} of {allowed}.");
+        }
+        Block::Task { text, done }
+    }
+
+    fn reply_to_success(&self, task_index: usize) -> Block {
+        let to =
+            if self.tutor().has_shown_solution(task_index) { Reply::Told } else { Reply::Right };
+        let text = self.task_explanation().or_else(|| self.next_premise()).unwrap_or_default();
+        Block::Reply { to, misconception: None, text: text.to_owned() }
+    }
+
     fn attempt_offers(&self, attempt: &Attempt) -> Vec<Offer> {
-        let hints = self.course_task().map_or(0, |(_, task)| task.hints.len());
+        let hint_count = self.course_task().map_or(0, |(_, task)| task.hints.len());
         let mut offers = Vec::new();
         match attempt.phase {
             Phase::Choosing | Phase::Unfinished => {
-                if self.tutor().hints_shown() < hints {
+                if self.tutor().hints_shown() < hint_count {
                     offers.push(offer(Input::Hint, "i", "hint"));
                 }
                 offers.push(offer(Input::Skip, "x", "show me"));
@@ -170,5 +183,3 @@ impl LessonController {
         offers
     }
 }
-
-pub(super) const WATCH: &str = "watch what the fault does, or press x to skip ahead";

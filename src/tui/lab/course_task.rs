@@ -20,18 +20,21 @@ use crate::oracles::progress::metastable;
 use crate::oracles::{Finding, Signal};
 use crate::sim::Instant;
 
-/// When the first task's server has lost B, and when its client has read A. The first lesson names
-/// the properties of Raft for these, whereas the task has a store without terms and elections.
+/// The conditions for the first task's error (its server has lost B) and failure (its client has read
+/// A). The first lesson uses Raft's properties for these, but the task's store has no terms or elections.
 const FIRST_CHAIN: [&str; 2] = ["no lost update; n1.memory = A", "regular"];
 
 /// Lists the faults of a task's first solution.
 fn solution_faults(task: &Task) -> Vec<&FaultSpec> {
+    let Some(solution) = task.solutions.first() else { return Vec::new() };
     let mut faults = Vec::new();
-    for step in task.solutions.iter().take(1).flatten() {
+    for step in solution {
         match step {
             Move::Inject(fault) | Move::For(_, fault) => faults.push(fault),
             Move::Press(key) => {
-                faults.extend(task.keys.iter().find(|own| own.key == *key).map(|own| &own.does));
+                if let Some(binding) = task.keys.iter().find(|binding| binding.key == *key) {
+                    faults.push(&binding.does);
+                }
             }
             _ => {}
         }
@@ -41,12 +44,16 @@ fn solution_faults(task: &Task) -> Vec<&FaultSpec> {
 
 /// Returns the frames of the first task's run since `start`, in the picture of the first lesson.
 pub(super) fn first_frames(session: &Session, start: Instant) -> Vec<Picture> {
-    static LESSON: LazyLock<Option<CourseLesson>> =
-        LazyLock::new(|| course::read(LESSONS[0].0, LESSONS[0].1).ok());
-    let Some(lesson) = &*LESSON else { return Vec::new() };
+    static FIRST_LESSON: LazyLock<Option<CourseLesson>> = LazyLock::new(|| {
+        let (name, text) = LESSONS[0];
+        course::read(name, text).ok()
+    });
+    let Some(lesson) = &*FIRST_LESSON else { return Vec::new() };
+
+    // The chain's first link is the fault, which keeps its condition.
     let mut step = lesson.steps[0].clone();
-    for (link, condition) in step.chain[1..].iter_mut().zip(FIRST_CHAIN) {
-        condition.clone_into(&mut link.1);
+    for ((_, condition), task_condition) in step.chain[1..].iter_mut().zip(FIRST_CHAIN) {
+        task_condition.clone_into(condition);
     }
     film::record(lesson, &step, session, start)
 }
@@ -67,10 +74,12 @@ impl LessonController {
     pub(crate) fn course_task(&self) -> Option<(usize, &Task)> {
         self.place_in_course()?;
         let tutor = self.tutor();
-        let is_explanation = matches!(tutor.current_step(), LessonStep::Explain(_));
-        let index = tutor.step_index().checked_sub(usize::from(is_explanation))?;
-        match &tutor.lesson().beats[index] {
-            LessonStep::Do(task) => Some((index, task)),
+        let task_index = match tutor.current_step() {
+            LessonStep::Explain(_) => tutor.step_index().checked_sub(1)?,
+            _ => tutor.step_index(),
+        };
+        match &tutor.lesson().beats[task_index] {
+            LessonStep::Do(task) => Some((task_index, task)),
             _ => None,
         }
     }
@@ -94,13 +103,14 @@ impl LessonController {
     /// Lists the digits of the failure classes that a task offers. Its solution's class is among them,
     /// because a lesson may use a fault before a later one explains its class.
     pub(crate) fn offered_classes(&self) -> Vec<char> {
-        let (Some(place), Some((_, task))) = (self.place_in_course(), self.course_task()) else {
-            return Vec::new();
-        };
-        let mut digits: Vec<char> =
-            classes_taught(LESSONS[place].0).into_iter().map(Class::digit).collect();
-        digits.extend(solution_faults(task).into_iter().map(|fault| faults::class(fault).digit));
-        ('1'..='9').filter(|digit| digits.contains(digit)).collect()
+        let Some(lesson_index) = self.place_in_course() else { return Vec::new() };
+        let Some((_, task)) = self.course_task() else { return Vec::new() };
+        let (lesson_name, _) = LESSONS[lesson_index];
+
+        let taught = classes_taught(lesson_name).into_iter().map(Class::digit);
+        let in_solution = solution_faults(task).into_iter().map(|fault| faults::class(fault).digit);
+        let offered: Vec<char> = taught.chain(in_solution).collect();
+        ('1'..='9').filter(|digit| offered.contains(digit)).collect()
     }
 
     /// Returns the fault that a digit injects without a menu, which only the first task has.
@@ -118,12 +128,12 @@ impl LessonController {
 
     /// Returns where the course goes on, if this is an unfinished part of it that can be skipped.
     pub(crate) fn after_skipping(&self) -> Option<&'static str> {
-        let is_open = match self.attempt() {
+        let is_unfinished = match self.attempt() {
             Some(attempt) => attempt.phase != Phase::Reached,
             None if self.name == GUIDED_CASE => self.tutor().step_index() == 0,
             None => !self.tutor().is_closed(),
         };
-        lessons::next_in_course(&self.name).filter(|_| self.leads() && is_open)
+        if self.leads() && is_unfinished { lessons::next_in_course(&self.name) } else { None }
     }
 }
 
@@ -146,22 +156,25 @@ impl Lab {
     /// Selects the finding that has met the goal, unless the steps that the lab has told lead to it.
     pub(crate) fn select_goal_finding(&mut self) {
         let Some(finding) = self.goal_finding() else { return };
-        let is_first = self.leading_lesson().is_some_and(LessonController::is_first_task);
+        let is_first_task = self.leading_lesson().is_some_and(LessonController::is_first_task);
         // The steps of an overload end before it has outlasted its fault.
-        let is_later = properties::is(finding, &[&metastable::KIND]);
-        let is_told = !self.subject().steps().is_empty() && !is_first && !is_later;
-        self.event = if is_told { None } else { Some(finding.event) };
+        let is_metastable = properties::is(finding, &[&metastable::KIND]);
+        let has_steps = !self.subject().steps().is_empty();
+
+        let steps_lead_to_finding = has_steps && !is_first_task && !is_metastable;
+        self.event = if steps_lead_to_finding { None } else { Some(finding.event) };
     }
 
     /// Selects the step of the open explanation in which the first part of the goal came about.
     pub(crate) fn select_goal_step(&mut self) {
-        let Some(lesson) = self.leading_lesson() else { return };
-        let Some((_, task)) = lesson.course_task() else { return };
-        let Some(goal) = lesson.tutor().named_events().get(&task.name) else { return };
-        let first = self.goal_finding().map_or(goal.at, |finding| finding.at);
+        let Some(exercise) = self.leading_lesson() else { return };
+        let Some((_, task)) = exercise.course_task() else { return };
+        let Some(goal) = exercise.tutor().named_events().get(&task.name) else { return };
+
+        let first_part_at = self.goal_finding().map_or(goal.at, |finding| finding.at);
         // A step may be told a little after its event.
-        let at = first + self.session.hop();
+        let latest_step_at = first_part_at + self.session.hop();
         let recap = self.why.questions.open_recap();
-        self.why.cursor.sentence = recap.and_then(|recap| recap.last_picture(at));
+        self.why.cursor.sentence = recap.and_then(|recap| recap.last_picture(latest_step_at));
     }
 }

@@ -18,6 +18,7 @@ use crate::lessons::page_content::{Block, FREE_PLAY};
 use crate::lessons::progress::Answer;
 use crate::lessons::review_plan::Topic;
 use crate::lessons::tutor::comparison::Beside;
+use crate::lessons::tutor::incident_steps::Visibility;
 use crate::lessons::tutor::{self, Section};
 use crate::lessons::{Exercise, Input, Lesson, Page, Tutor};
 use crate::sim::{Instant, Span};
@@ -44,14 +45,12 @@ pub struct LessonController {
     pub(crate) file_error: Option<String>,
     /// The last error from saving progress, stored so that it is shown only once.
     pub(crate) save_error: Option<String>,
-    /// The virtual time at which the current lesson step will complete, and the wall-clock
-    /// microseconds that the learner has waited for it so far.
-    waited: (Option<Instant>, u64),
+    wait: StepWait,
     /// Set during a spaced-repetition review: the current question, and the remaining questions and
     /// score.
     pub(crate) review: Option<(Topic, Review)>,
-    /// The name of the next lesson and the text that announces it. Set when this lesson ends.
-    next: Option<(String, String)>,
+    /// Set when this lesson ends.
+    next: Option<NextLesson>,
     /// Scroll offset of the lesson page, in rows.
     pub(crate) scroll: usize,
     /// The index of the choice that the arrow keys have selected.
@@ -60,6 +59,22 @@ pub struct LessonController {
     pub(crate) ending: Vec<Section>,
     /// Whether an on-call case follows this lesson, instead of the next part of the course.
     pub(crate) leads_to_case: bool,
+}
+
+/// The learner's wait for the current lesson step to play.
+#[derive(Clone, Copy, Debug, Default)]
+struct StepWait {
+    /// The virtual time at which the step will complete.
+    due: Option<Instant>,
+    /// The wall-clock time that the learner has waited so far.
+    waited_us: u64,
+}
+
+/// The lesson that follows another. Both texts are empty if there is none.
+#[derive(Clone, Debug)]
+struct NextLesson {
+    name: String,
+    announcement: String,
 }
 
 /// Returns the command for a lesson's input. Answers and trials have none: the page labels them.
@@ -85,22 +100,21 @@ fn announcement(name: &str) -> Option<String> {
 impl LessonController {
     /// Returns the name of the lesson that follows, once this one is over.
     pub(crate) fn next_lesson(&self) -> Option<&str> {
-        self.next.as_ref().filter(|_| self.tutor.is_over()).map(|(name, _)| name.as_str())
+        let next = self.next.as_ref()?;
+        if self.tutor.is_over() { Some(&next.name) } else { None }
     }
 
     pub(crate) fn new(name: String, tutor: Tutor) -> LessonController {
-        let (file_error, save_error, review, next) = (None, None, None, None);
-        let page = Page::default();
         LessonController {
             name,
-            page,
+            page: Page::default(),
             tutor,
             attempt: None,
-            file_error,
-            save_error,
-            waited: (None, 0),
-            review,
-            next,
+            file_error: None,
+            save_error: None,
+            wait: StepWait::default(),
+            review: None,
+            next: None,
             scroll: 0,
             selected: None,
             ending: Vec::new(),
@@ -108,11 +122,11 @@ impl LessonController {
         }
     }
 
-    /// Creates a controller that asks about `topic`, as one question of a review. `left`
+    /// Creates a controller that asks about `topic`, as one question of a review. `review`
     /// holds the remaining questions and the score.
-    pub(crate) fn review(topic: Topic, tutor: Tutor, left: Review) -> LessonController {
+    pub(crate) fn review(topic: Topic, tutor: Tutor, review: Review) -> LessonController {
         LessonController {
-            review: Some((topic, left)),
+            review: Some((topic, review)),
             ..LessonController::new("review".to_owned(), tutor)
         }
     }
@@ -127,15 +141,18 @@ impl LessonController {
     pub fn refresh(&mut self, session: &Session) {
         self.page = self.tutor.screen(session);
         if let Some((_, review)) = &self.review {
-            let (number, of) = (review.number, review.of);
-            self.page = Page { title: "Review".to_owned(), beat: number, of, ..self.page.clone() };
+            "Review".clone_into(&mut self.page.title);
+            self.page.beat = review.number;
+            self.page.of = review.of;
         }
         self.write_attempt(session);
+
         self.ending.clear();
         self.offer_next(session);
-        if let Some(wrong) = &self.file_error {
+
+        if let Some(error) = &self.file_error {
             let text =
-                format!("**The file has an error.** This is its last valid version. {wrong}");
+                format!("**The file has an error.** This is its last valid version. {error}");
             self.ending.clear();
             self.page.blocks.push(Block::Text(text));
         }
@@ -147,21 +164,30 @@ impl LessonController {
             return;
         }
         if self.next.is_none() {
-            let named = self.tutor.next_lesson().or_else(|| lessons::after_exercise(&self.name));
-            let name = named.or_else(|| lessons::after(&self.name)).unwrap_or_default().to_owned();
-            let announcement = announcement(&name).unwrap_or_default();
-            self.next = Some((name, announcement));
+            self.next = Some(self.find_next_lesson());
         }
-        let next = match &self.next {
-            _ if self.leads_to_case => "An on-call case without the guide.",
-            Some((_, announcement)) => announcement,
-            None => "",
+        if !self.leads() {
+            return;
+        }
+
+        let announcement = if self.leads_to_case {
+            "An on-call case without the guide."
+        } else {
+            self.next.as_ref().map_or("", |next| &next.announcement)
         };
-        if self.leads() {
-            lesson_ending::add_offers(&mut self.page, &self.tutor, next);
-            self.ending = lesson_ending::sections(&self.name, &self.tutor, session, next);
-            self.page.blocks = tutor::ending_blocks(&self.ending);
-        }
+        lesson_ending::add_offers(&mut self.page, &self.tutor, announcement);
+        self.ending = lesson_ending::sections(&self.name, &self.tutor, session, announcement);
+        self.page.blocks = tutor::ending_blocks(&self.ending);
+    }
+
+    fn find_next_lesson(&self) -> NextLesson {
+        let name = self
+            .tutor
+            .next_lesson()
+            .or_else(|| lessons::after_exercise(&self.name))
+            .or_else(|| lessons::after(&self.name))
+            .unwrap_or_default();
+        NextLesson { name: name.to_owned(), announcement: announcement(name).unwrap_or_default() }
     }
 
     /// Records the answer to a step that was answered on another screen.
@@ -176,7 +202,10 @@ impl LessonController {
 
     /// Returns whether virtual time may run now.
     pub fn runs(&self) -> bool {
-        self.attempt().map_or_else(|| self.tutor.runs(), |attempt| attempt.phase == Phase::Playing)
+        match self.attempt() {
+            Some(attempt) => attempt.phase == Phase::Playing,
+            None => self.tutor.runs(),
+        }
     }
 
     /// Returns the attempt at a task of the course, unless the learner has left that for the lab.
@@ -186,7 +215,11 @@ impl LessonController {
 
     /// Reveals hints until `count` are shown.
     pub(super) fn show_hints(&mut self, session: &mut Session, count: usize) {
-        while self.tutor.hints_shown() < count && self.tutor.step(session, Input::Hint).is_ok() {}
+        while self.tutor.hints_shown() < count {
+            if self.tutor.step(session, Input::Hint).is_err() {
+                break;
+            }
+        }
     }
 
     /// Returns whether the learner has done as much as a solution does, without meeting the goal. An
@@ -200,20 +233,21 @@ impl LessonController {
         if self.attempt().is_none() || matches!(input, Input::Hint | Input::FreePlay) {
             return self.tutor.step(session, input);
         }
-        let hints = self.tutor.hints_shown();
-        match (input, self.course_task()) {
-            (Input::Restart, Some((index, _))) => {
-                self.tutor.step(session, Input::Goto(index))?;
-                self.show_hints(session, hints);
+
+        match input {
+            Input::Restart if let Some((task_index, _)) = self.course_task() => {
+                let hints_shown = self.tutor.hints_shown();
+                self.tutor.step(session, Input::Goto(task_index))?;
+                self.show_hints(session, hints_shown);
             }
-            (Input::Next, _) => {
+            Input::Next => {
                 self.tutor.step(session, Input::Next)?;
                 // The result has shown the text of the explanation.
                 if matches!(self.tutor.current_step(), LessonStep::Explain(_)) {
                     self.tutor.step(session, Input::Next)?;
                 }
             }
-            (input, _) => self.tutor.step(session, input)?,
+            _ => self.tutor.step(session, input)?,
         }
         self.attempt = None;
         Ok(())
@@ -239,14 +273,18 @@ impl LessonController {
     /// In that case it is a later time.
     pub fn hurry(&mut self, from: Instant, usual: Instant, real_us: u64) -> Instant {
         let due = self.tutor.due();
-        if self.waited.0 != due {
-            self.waited = (due, 0);
+        if self.wait.due != due {
+            self.wait = StepWait { due, waited_us: 0 };
         }
         let Some(due) = due else { return usual };
-        let left = WAIT_MAX_US.saturating_sub(self.waited.1).max(real_us).max(1);
-        self.waited.1 += real_us;
-        let share = u128::from(due.since(from).0) * u128::from(real_us) / u128::from(left);
-        usual.max(from + Span(share as u64))
+
+        let real_us_left = WAIT_MAX_US.saturating_sub(self.wait.waited_us).max(real_us).max(1);
+        self.wait.waited_us += real_us;
+
+        let remaining = due.since(from);
+        let share_of_tick =
+            u128::from(remaining.0) * u128::from(real_us) / u128::from(real_us_left);
+        usual.max(from + Span(share_of_tick as u64))
     }
 
     /// Applies a user command if the lesson allows it, and returns whether playback should run.
@@ -273,9 +311,10 @@ impl LessonController {
         match code {
             Code::Char(digit @ '1'..='9') => {
                 let digit = digit as u8 - b'0';
-                let mut offers = self.page.offers.iter();
-                let fits = offers.any(|o| matches!(o.input, Input::Digit(most) if digit <= most));
-                fits.then_some(Input::Digit(digit))
+                let mut inputs = self.page.offers.iter().map(|offer| &offer.input);
+                let is_offered =
+                    inputs.any(|input| matches!(input, Input::Digit(highest) if digit <= *highest));
+                is_offered.then_some(Input::Digit(digit))
             }
             Code::Char(letter @ 'a'..='z') => self.page.probe(letter),
             _ => None,
@@ -301,13 +340,13 @@ impl LessonController {
 
     /// Returns the practice that the current page offers, if any.
     pub(crate) fn exercise(&self) -> Option<Exercise> {
-        crate::lessons::exercise_after(&self.name).filter(|_| self.is_over())
+        if self.is_over() { lessons::exercise_after(&self.name) } else { None }
     }
 
     /// Returns the name of the incident that the current page offers, if any.
     pub(crate) fn incident(&self) -> Option<&str> {
         let LessonStep::End(end) = self.tutor.current_step() else { return None };
-        end.incident.as_deref().filter(|_| self.leads())
+        if self.leads() { end.incident.as_deref() } else { None }
     }
 
     /// Returns whether the lesson controls the run, as opposed to free play.
@@ -337,15 +376,12 @@ impl LessonController {
     /// Returns the question that the lesson sets out to answer, for use as its subtitle. Returns
     /// `None` in a review, which does not say which lesson a question comes from.
     pub(crate) fn subtitle(&self) -> Option<&str> {
-        self.tutor.lesson().question.as_deref().filter(|_| self.review.is_none())
+        if self.review.is_some() { None } else { self.tutor.lesson().question.as_deref() }
     }
 
     /// Returns how much may be shown about the incident event with the ID `step` without giving
     /// away the lesson's answers.
-    pub(crate) fn visibility(
-        &self,
-        step: &str,
-    ) -> crate::lessons::tutor::incident_steps::Visibility {
+    pub(crate) fn visibility(&self, step: &str) -> Visibility {
         self.tutor.visibility(step)
     }
 
@@ -381,7 +417,7 @@ impl LessonController {
 impl Lab {
     /// Returns the lesson that controls the run, unless the learner has left it for the lab.
     pub(in crate::tui) fn leading_lesson(&self) -> Option<&LessonController> {
-        self.exercise().filter(|lesson| lesson.leads())
+        self.exercise().filter(|exercise| exercise.leads())
     }
 
     /// Returns whether the user controls time, rather than a lesson or a talk.
@@ -397,27 +433,30 @@ impl Lab {
             self.skip_to_result();
             return None;
         }
-        let lesson = self.guide.as_deref_mut()?;
-        let keeps_view = phase.is_some() && input == Input::Hint;
-        let refused = lesson.step(&mut self.session, input).err();
-        lesson.tutor.confirm_quiz(&mut self.session);
-        let refused = refused.or(lesson.tutor.take_notice());
-        let (step, steps) = (lesson.tutor.step_index() + 1, lesson.tutor.lesson().beats.len());
-        let name = lesson.name.clone();
-        if keeps_view {
+        let is_hint_in_attempt = phase.is_some() && input == Input::Hint;
+
+        let exercise = self.guide.as_deref_mut()?;
+        let refusal = exercise.step(&mut self.session, input).err();
+        exercise.tutor.confirm_quiz(&mut self.session);
+        let notice = exercise.tutor.take_notice();
+        let name = exercise.name.clone();
+        let step_number = exercise.tutor.step_index() + 1;
+        let step_count = exercise.tutor.lesson().beats.len();
+
+        if is_hint_in_attempt {
             self.refresh();
         } else {
             self.reset_view();
         }
-        log::info!(target: "lesson", "{name}: step {step} of {steps}");
-        refused.map(|it| english::sentence(it))
+        log::info!(target: "lesson", "{name}: step {step_number} of {step_count}");
+        refusal.or(notice).map(english::sentence)
     }
 
     /// Replaces the open lesson with an edited version of it, keeping the learner's position.
     pub(crate) fn reload_lesson(&mut self, lesson: Lesson) {
-        let Some(controller) = self.guide.as_deref_mut() else { return };
-        controller.tutor.revise(&mut self.session, lesson);
-        controller.attempt = None;
+        let Some(exercise) = self.guide.as_deref_mut() else { return };
+        exercise.tutor.revise(&mut self.session, lesson);
+        exercise.attempt = None;
         self.reset_view();
     }
 
@@ -425,21 +464,34 @@ impl Lab {
     /// replaced the run.
     pub(crate) fn reset_view(&mut self) {
         // Only a current page says whether the learner has left the lesson for the lab.
-        if let Some(lesson) = &mut self.guide {
-            lesson.refresh(&self.session);
+        if let Some(exercise) = &mut self.guide {
+            exercise.refresh(&self.session);
         }
         self.sync_attempt();
-        self.running = self.exercise().is_some_and(|lesson| lesson.runs());
-        let selects = |lesson: &LessonController| lesson.tutor.selects(&self.session);
-        if let Some(node) = self.exercise().and_then(selects) {
+        self.running = self.exercise().is_some_and(LessonController::runs);
+        if let Some(exercise) = self.exercise()
+            && let Some(node) = exercise.tutor.selects(&self.session)
+        {
             self.aim = Selection::Member(node);
         }
-        (self.event, self.scroll, self.other, self.watcher) = (None, 0, None, None);
+
+        self.event = None;
+        self.scroll = 0;
+        self.other = None;
+        self.watcher = None;
+        self.details = false;
+        self.picture = crate::tui::overview::Picture::Cluster;
+        if let Some(exercise) = self.exercise_mut() {
+            exercise.scroll = 0;
+            exercise.selected = None;
+        }
+
         // Discard cached explanations of failures. They are looked up by event ID, and the same ID
         // can denote a different event in the new run.
-        (self.chains, self.inquiry, self.helps) = (Vec::new(), None, None);
-        (self.details, self.picture) = (false, crate::tui::overview::Picture::Cluster);
-        self.guide.iter_mut().for_each(|lesson| (lesson.scroll, lesson.selected) = (0, None));
+        self.chains = Vec::new();
+        self.inquiry = None;
+        self.helps = None;
+
         self.mark_all_logged();
         self.refresh();
     }

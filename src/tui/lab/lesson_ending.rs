@@ -6,7 +6,7 @@ use crate::lessons::tutor::Section;
 use crate::lessons::{self, Input, Page, Tutor};
 use crate::tui::page::ending::practice;
 
-/// Adds keys to the last page of the lesson `name`. `next` announces the next lesson.
+/// Adds keys to the last page of a lesson. `next` announces the next lesson.
 pub(super) fn add_offers(page: &mut Page, tutor: &Tutor, next: &str) {
     if !next.is_empty() {
         page.offers.insert(0, Offer { input: Input::Next, key: "enter".into(), does: "next" });
@@ -19,14 +19,27 @@ pub(super) fn add_offers(page: &mut Page, tutor: &Tutor, next: &str) {
 /// Returns the sections of the last page of the lesson `name`.
 pub(super) fn sections(name: &str, tutor: &Tutor, session: &Session, next: &str) -> Vec<Section> {
     let mut sections = tutor.ending(session);
-    let sources = sections.pop().filter(|it| !it.blocks.is_empty());
-    sections.extend(lessons::exercise_after(name).map(|it| Section::of("Practice", practice(it))));
+    // The sources stay last.
+    let sources = sections.pop();
+
+    if let Some(exercise) = lessons::exercise_after(name) {
+        sections.push(Section::of("Practice", practice(exercise)));
+    }
+
     let score = tutor.score();
-    if score.right < score.asked && lessons::LESSONS.iter().any(|(known, _)| *known == name) {
+    let is_builtin = lessons::LESSONS.iter().any(|(builtin_name, _)| *builtin_name == name);
+    if is_builtin && score.right < score.asked {
         let text = "Review, on the home screen, has another question on this subject.";
         sections.push(Section::of("Later", text.to_owned()));
     }
-    sections.extend((!next.is_empty()).then(|| Section::of("Next", next.to_owned())));
-    sections.extend(sources);
+
+    if !next.is_empty() {
+        sections.push(Section::of("Next", next.to_owned()));
+    }
+    if let Some(sources) = sources
+        && !sources.blocks.is_empty()
+    {
+        sections.push(sources);
+    }
     sections
 }
