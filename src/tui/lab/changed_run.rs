@@ -32,34 +32,42 @@ pub(super) struct Lineage {
 /// Typed settings under their full names, with the old values and with the new.
 struct Description {
     /// The names for the unchanged run, longest first. Empty if an old value is unknown.
-    before: Vec<String>,
-    after: String,
+    unchanged_run_names: Vec<String>,
+    /// Such as `nodes = 5, api.db.pool = 20`.
+    new_settings: String,
+    /// Such as `5, 20`.
     new_values: String,
 }
 
 impl Description {
     fn of(settings: &Settings, text: &str) -> Description {
-        let mut after = Vec::new();
-        let mut before = Vec::new();
-        let mut values = Vec::new();
+        let mut old_settings = Vec::new();
+        let mut old_values = Vec::new();
+        let mut new_settings = Vec::new();
         let mut new_values = Vec::new();
         for (path, value) in overrides::settings(text).flat_map(overrides::parts) {
-            let present = settings.find(path);
-            after.push(format!("{} = {value}", present.as_ref().map_or(path, |own| &own.name)));
-            new_values.push(value);
-            if let Some(present) = present {
-                before.push(format!("{} = {}", present.name, present.shown()));
-                values.push(present.shown().to_owned());
+            if let Some(old) = settings.find(path) {
+                old_settings.push(format!("{} = {}", old.name, old.shown()));
+                old_values.push(old.shown().to_owned());
+                new_settings.push(format!("{} = {value}", old.name));
+            } else {
+                new_settings.push(format!("{path} = {value}"));
             }
+            new_values.push(value);
         }
-        let forms = vec![
-            format!("this run, with {}", before.join(", ")),
-            format!("this run ({})", values.join(", ")),
-        ];
-        let is_known = before.len() == after.len();
+
+        let knows_all_old_values = old_values.len() == new_values.len();
+        let unchanged_run_names = if knows_all_old_values {
+            vec![
+                format!("this run, with {}", old_settings.join(", ")),
+                format!("this run ({})", old_values.join(", ")),
+            ]
+        } else {
+            Vec::new()
+        };
         Description {
-            before: if is_known { forms } else { Vec::new() },
-            after: after.join(", "),
+            unchanged_run_names,
+            new_settings: new_settings.join(", "),
             new_values: new_values.join(", "),
         }
     }
@@ -68,12 +76,14 @@ impl Description {
 impl Lab {
     /// Compares the run with one that has the comma-separated settings in `text`.
     pub(crate) fn compare_settings(&mut self, settings: &Settings, text: &str) -> Option<()> {
-        let Description { before, after, new_values } = Description::of(settings, text);
+        let description = Description::of(settings, text);
+        let long_name = format!("with {}", description.new_settings);
+        let short_name = format!("other run ({})", description.new_values);
         let change = Change::Setting(text.to_owned());
-        self.open_comparison(&RunVariant::Named(format!("with {after}"), change))?;
-        self.compared.own_names = before;
-        self.compared.other_names =
-            vec![format!("with {after}"), format!("other run ({new_values})")];
+        self.open_comparison(&RunVariant::Named(long_name.clone(), change))?;
+
+        self.compared.own_names = description.unchanged_run_names;
+        self.compared.other_names = vec![long_name, short_name];
         self.compared.dial = Dial::of(text);
         self.details = false;
         Some(())
@@ -81,21 +91,22 @@ impl Lab {
 
     /// Returns the incident with other settings. Its own screen compares it with the baseline.
     pub(crate) fn changed_incident(&self, settings: &Settings, text: &str) -> Option<Lab> {
-        let earlier = self.incident.shown()?;
-        let incident = earlier.incident;
+        let old_player = self.incident.shown()?;
         let change = Change::Setting(text.to_owned());
         let session = change.start(&for_rerun(&self.session), None, self.session.seed())?;
-        let mut lab = Lab::new(session, self.name.clone());
-        lab.show_as_incident(incident);
-        let player = lab.incident.shown_mut()?;
-        let mut description = Description::of(settings, text).after;
+
+        let mut description = Description::of(settings, text).new_settings;
         if let Ok((_, value)) = overrides::parts(text)
-            && let Some(real) = outage_time(value)
+            && let Some(real_duration) = outage_time(value)
         {
-            description = format!("{description} ({real} of the outage)");
+            description = format!("{description} ({real_duration} of the outage)");
         }
-        player.repairs =
-            earlier.repairs.as_ref().map(|repairs| repairs.beside(Some(description.clone())));
+
+        let mut lab = Lab::new(session, self.name.clone());
+        lab.show_as_incident(old_player.incident);
+        let player = lab.incident.shown_mut()?;
+        let old_repairs = old_player.repairs.as_ref();
+        player.repairs = old_repairs.map(|repairs| repairs.with_changes(Some(description.clone())));
         player.typed_settings = Some(description);
         player.pending_seek = Some(SeekTarget::Opening);
         lab.compared.dial = Dial::of(text);
@@ -105,19 +116,29 @@ impl Lab {
     /// Starts the run again with the best fix, and with the faults that came after its search too.
     pub(crate) fn with_best_fix(&self) -> Option<(Lab, &Change)> {
         let fix = self.remedy_search()?.best.as_ref()?;
-        let run = &self.session;
-        let mut session = fix.start(&for_rerun(run), run.custom_protocol(), run.seed())?;
-        // The user's sentences are over before the run plays, but a file's script is theirs to play.
-        let said = run.commands().iter().rfind(|(_, command)| command.sentence().is_some());
-        if let Some((at, _)) = said {
-            session.advance_to(if self.is_stopped() { run.clock() } else { *at }, u64::MAX);
+        let original = &self.session;
+        let mut session =
+            fix.start(&for_rerun(original), original.custom_protocol(), original.seed())?;
+
+        // Skip past the sentences that the user has typed. A file's script is left for them to play.
+        let last_sentence =
+            original.commands().iter().rfind(|(_, command)| command.sentence().is_some());
+        if let Some((sentence_at, _)) = last_sentence {
+            let start = if self.is_stopped() { original.clock() } else { *sentence_at };
+            session.advance_to(start, u64::MAX);
         }
+
         let mut lab = Lab::new(session, self.name.clone());
         lab.running = !lab.is_stopped();
-        lab.lineage.scenario = fix.apply(self.scenario_for_restart()).map(retitled).map(Box::new);
-        if !run.scenario().is_scripted() && !lab.is_stopped() {
-            let start = self.first_cause().map(|fault| Instant(fault.at.0.saturating_sub(LEAD.0)));
-            lab.jump = start.filter(|start| *start > lab.session.clock());
+        lab.lineage.scenario = self.changed_scenario_for_restart(fix);
+        if !original.scenario().is_scripted()
+            && !lab.is_stopped()
+            && let Some(cause) = self.first_cause()
+        {
+            let before_cause = Instant(cause.at.0.saturating_sub(LEAD.0));
+            if before_cause > lab.session.clock() {
+                lab.jump = Some(before_cause);
+            }
         }
         Some((lab, fix))
     }
@@ -127,7 +148,7 @@ impl Lab {
         let blamed = &self.chains.first()?.faults;
         let faults = self.faults.iter().map(|(fault, _)| fault);
         faults
-            .filter(|fault| blamed.iter().any(|named| named.fault == fault.id))
+            .filter(|fault| blamed.iter().any(|cause| cause.fault == fault.id))
             .min_by_key(|fault| fault.at)
     }
 
@@ -157,15 +178,20 @@ impl Lab {
 
     /// Returns the other run of the comparison as a run of its own, and its description.
     pub(crate) fn continuation(&self) -> Option<(Lab, String)> {
-        let other = self.comparison()?;
+        let comparison = self.comparison()?;
         let change = self.compared.change.as_ref()?;
-        let mut session = other.twin.session.clone();
+        let mut session = comparison.session().clone();
         session.advance_to(self.session.clock(), u64::MAX);
+
         let mut lab = Lab::new(session, self.name.clone());
         lab.running = self.running;
-        lab.lineage.scenario =
-            change.apply(self.scenario_for_restart()).map(retitled).map(Box::new);
-        Some((lab, other.name.clone()))
+        lab.lineage.scenario = self.changed_scenario_for_restart(change);
+        Some((lab, comparison.name.clone()))
+    }
+
+    fn changed_scenario_for_restart(&self, change: &Change) -> Option<Box<Scenario>> {
+        let scenario = change.apply(self.scenario_for_restart())?;
+        Some(Box::new(retitled(scenario)))
     }
 
     /// Keeps the run that this one has replaced.
@@ -201,17 +227,18 @@ impl Lab {
     /// Names a timeout that a script fires after a fault, if the protocol's timers were changed.
     fn forced_timeout(&self) -> Option<String> {
         let Change::Setting(text) = self.compared.change.as_ref()? else { return None };
-        let other = self.comparison()?.twin.session.scenario();
+        let other_scenario = self.comparison()?.session().scenario();
         let mut settings = overrides::settings(text).flat_map(overrides::parts);
-        let has_duration =
-            settings.any(|(_, value)| value.split("..").all(|end| Span::parse(end).is_ok()));
-        if !has_duration || other.protocol == self.session.scenario().protocol {
+        let sets_duration = settings.any(|(_, value)| is_duration_or_range(value));
+        if !sets_duration || other_scenario.protocol == self.session.scenario().protocol {
             return None;
         }
-        let injected = self.session.fault_history(self.faults.first()?.0.id).injected;
-        let (cue, _) = self.session.director()?.begun.iter().find(|(cue, record)| {
-            *record > injected
-                && matches!(cue.sentence, Sentence::Fire { who, .. } if who.is_node())
+
+        let (first_fault, _) = self.faults.first()?;
+        let injected = self.session.fault_history(first_fault.id).injected;
+        let begun_lines = &self.session.director()?.begun;
+        let (cue, _) = begun_lines.iter().find(|(cue, first_record)| {
+            *first_record > injected && fires_node_timer(&cue.sentence)
         })?;
         Some(format!(
             "The script forces \"{}\" in both runs, however long the timer is. To test the timer, \
@@ -223,26 +250,41 @@ impl Lab {
     /// Names the first line of a script that acts in this run, but not in the changed one.
     fn failed_line(&self) -> Option<String> {
         self.compared.change.as_ref()?;
-        let other = &self.comparison()?.twin.session;
-        let director = other.director()?;
-        let mut misses = director.misses.clone();
+        let other_run = self.comparison()?.session();
+        let director = other_run.director()?;
+
         // A rule may still get its message while others are in flight.
-        if director.is_quiet() || director.clock == Clock::Running {
-            misses = director.idle_lines().collect();
-        }
-        let own = self.session.director().map(idle_sentences).unwrap_or_default();
-        misses
-            .retain(|(line, _)| sentence(director, *line).is_some_and(|said| !own.contains(&said)));
-        let (index, miss) = misses.into_iter().min_by_key(|(line, _)| *line)?;
-        let title = english::capitalised(&other.scenario().script().nth(index)?.title(index));
+        let is_settled = director.is_quiet() || director.clock == Clock::Running;
+        let misses: Vec<_> =
+            if is_settled { director.idle_lines().collect() } else { director.misses.clone() };
+
+        let idle_in_this_run = self.session.director().map(idle_sentences).unwrap_or_default();
+        let acts_in_this_run = |line: usize| {
+            sentence_of_line(director, line)
+                .is_some_and(|sentence| !idle_in_this_run.contains(&sentence))
+        };
+        let (line, miss) = misses
+            .into_iter()
+            .filter(|(line, _)| acts_in_this_run(*line))
+            .min_by_key(|(line, _)| *line)?;
+
+        let title = english::capitalised(&other_run.scenario().script().nth(line)?.title(line));
         Some(format!("{title} fails in the other run: {}.", validate::describe(&miss).message))
     }
 }
 
-fn sentence(director: &Director, line: usize) -> Option<&Sentence> {
+fn is_duration_or_range(value: &str) -> bool {
+    value.split("..").all(|bound| Span::parse(bound).is_ok())
+}
+
+fn fires_node_timer(sentence: &Sentence) -> bool {
+    matches!(sentence, Sentence::Fire { who, .. } if who.is_node())
+}
+
+fn sentence_of_line(director: &Director, line: usize) -> Option<&Sentence> {
     director.begun.iter().find(|(cue, _)| cue.line == line).map(|(cue, _)| &cue.sentence)
 }
 
 fn idle_sentences(director: &Director) -> Vec<&Sentence> {
-    director.idle_lines().filter_map(|(line, _)| sentence(director, line)).collect()
+    director.idle_lines().filter_map(|(line, _)| sentence_of_line(director, line)).collect()
 }

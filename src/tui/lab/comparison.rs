@@ -28,8 +28,9 @@ pub(in crate::tui) struct Compared {
     /// Whether the other run has the subject's fault too.
     shares_fault: bool,
     suggestion: Option<&'static Comparison>,
-    /// When the runs are judged, and the number of the user's commands until then.
-    due: Option<(Instant, usize)>,
+    /// Where the runs are judged.
+    due: Option<RunPoint>,
+    /// Whether the run plays on when a comparison that has paused it is closed.
     resumes: bool,
     pub contrast: Option<Contrast>,
     /// How the other run differs, unless it only lacks a fault.
@@ -42,8 +43,22 @@ pub(in crate::tui) struct Compared {
     pub dial: Option<Dial>,
     /// Whether the other run has been too slow to reach this one.
     pub is_catching_up: bool,
-    /// What the other run is made from, and the fault that it lacks.
-    source: Option<(RunVariant, Option<Fault>)>,
+    source: Option<Source>,
+}
+
+/// A time in a run, with the number of the user's commands until then.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct RunPoint {
+    at: Instant,
+    command_count: usize,
+}
+
+/// What the other run is made from.
+#[derive(Clone, Debug)]
+struct Source {
+    variant: RunVariant,
+    /// The fault that the other run lacks.
+    removed_fault: Option<Fault>,
 }
 
 pub(super) fn variant_of(comparison: &'static Comparison) -> RunVariant {
@@ -52,23 +67,55 @@ pub(super) fn variant_of(comparison: &'static Comparison) -> RunVariant {
 
 /// Returns the number that a row of the menu changes, if it changes nothing else.
 fn dial_of(variant: &RunVariant) -> Option<Dial> {
-    let (RunVariant::With(change) | RunVariant::Named(_, change)) = variant else { return None };
-    match change {
+    match change_of(variant)? {
         Change::Nodes(nodes) => Dial::of(&format!("nodes = {nodes}")),
         Change::Setting(text) if overrides::settings(text).count() == 1 => Dial::of(text),
         _ => None,
     }
 }
 
+const fn change_of(variant: &RunVariant) -> Option<&Change> {
+    match variant {
+        RunVariant::Without(..) => None,
+        RunVariant::With(change) | RunVariant::Named(_, change) => Some(change),
+    }
+}
+
 /// Returns a run as it was when a fault was healed by hand, which ended the fault's walkthrough.
 fn until_repair(session: &Session, fault: &Fault) -> Session {
-    let mut then = session.clone();
-    if let Some((_, healed)) = session.fault_history(fault.id).healed
+    let mut rewound = session.clone();
+    if let Some((_, healed_at)) = session.fault_history(fault.id).healed
         && lasts(&fault.spec).is_none()
     {
-        then.seek(Seek::Time(fault.at.max(Instant(healed.0.saturating_sub(1)))));
+        let before_healing = Instant(healed_at.0.saturating_sub(1));
+        rewound.seek(Seek::Time(before_healing.max(fault.at)));
     }
-    then
+    rewound
+}
+
+/// Returns whether the subject's walkthrough is about a fault, has something to show, and is over.
+fn has_finished_walkthrough(subject: &Subject, now: Instant) -> bool {
+    let Some(walkthrough) = &subject.walkthrough else { return false };
+    let has_moment = !walkthrough.events.is_empty() || subject.finding.is_some();
+    has_moment && !walkthrough.occasion.is_repair && walkthrough.verdict_at <= now
+}
+
+/// Returns whether a walkthrough's steps show how the run has ended up. Steps in which the cluster
+/// copes do not show how it has since stopped, or become unsafe as `finding` says.
+fn steps_show_outcome(
+    walkthrough: &Walkthrough,
+    run: &Assessment<'_>,
+    finding: Option<&Finding>,
+) -> bool {
+    let has_stopped =
+        Verdict::of(run, None).is_some_and(|verdict| verdict.outcome == Outcome::Stopped);
+    let last_step = walkthrough.events.last();
+    let ends_in_reaction =
+        last_step.is_some_and(|step| walkthrough.link(&step.fact) == Link::Reaction);
+
+    let has_stopped_since = has_stopped && ends_in_reaction && walkthrough.lab_experiment.is_some();
+    let is_unsafe_since = !walkthrough.is_unsafe && finding.is_some_and(Finding::is_safety);
+    !has_stopped_since && !is_unsafe_since
 }
 
 impl Lab {
@@ -87,67 +134,86 @@ impl Lab {
         let run = Assessment::with_scene(&self.session, &self.scene);
         let offered = self.suggested_comparison(&run);
         let suggestion = offered.filter(|offered| variant_of(offered) == *variant);
-        let twin = match suggestion {
+        let other_run = match suggestion {
             Some(suggestion) => {
                 ComparisonRun::new(suggestion.start(&run)?, Vec::new(), Instant::ZERO)
                     .beside(&self.session)
             }
             None => variant.begin(&self.session)?,
         };
-        let subject = self.subject();
-        let due = self.judging_time(&run, &subject, suggestion);
-        let latest = run.faults.last().map(|fault| fault.fault.clone());
-        let mut all = self.session.at_end().faults().into_iter().map(|(fault, _)| fault);
-        let removed =
-            all.find(|fault| matches!(variant, RunVariant::Without(id, _) if *id == fault.id));
-        let source = Some((variant.clone(), removed.clone()));
-        let removed = removed.as_ref().filter(|fault| fault.at <= run.now);
-        let counted = if due.is_some() { removed.or(latest.as_ref()) } else { removed };
-        self.compared = Compared {
-            subject,
-            since: counted.map_or(Instant::ZERO, |fault| fault.at),
-            shares_fault: removed != latest.as_ref(),
-            suggestion,
-            due: due.map(|at| (at, self.session.commands().len())),
-            resumes: self.running
-                || suggestion.is_some()
-                || self.is_comparing() && self.compared.resumes,
-            change: match variant {
-                RunVariant::Without(..) => None,
-                RunVariant::With(change) | RunVariant::Named(_, change) => Some(change.clone()),
-            },
-            dial: dial_of(variant),
-            source,
-            ..Compared::default()
-        };
+
+        let latest_fault = run.faults.last().map(|latest| latest.fault.clone());
+        self.compared = self.plan_comparison(&run, variant, suggestion);
         if offered.is_some() {
-            self.tour_progress.compared = latest;
+            self.tour_progress.compared = latest_fault;
         }
-        if let Some(due) = due {
+
+        if let Some(due) = self.compared.due {
             self.running = false;
-            self.jump = (due > self.session.clock()).then_some(due);
+            self.jump = (due.at > self.session.clock()).then_some(due.at);
         }
-        self.other = Some(Box::new(ComparisonView::of(twin, variant)));
+        self.other = Some(Box::new(ComparisonView::of(other_run, variant)));
         Some(())
+    }
+
+    /// Decides what a new comparison is about, from when its runs are counted, and when they are judged.
+    fn plan_comparison(
+        &self,
+        run: &Assessment<'_>,
+        variant: &RunVariant,
+        suggestion: Option<&'static Comparison>,
+    ) -> Compared {
+        let subject = self.subject();
+        let judged_at = self.judging_time(run, &subject, suggestion);
+
+        let latest_fault = run.faults.last().map(|latest| &latest.fault);
+        let removed_fault = self.fault_removed_by(variant);
+        let removed_so_far = removed_fault.as_ref().filter(|fault| fault.at <= run.now);
+        let compared_fault =
+            if judged_at.is_some() { removed_so_far.or(latest_fault) } else { removed_so_far };
+
+        let was_to_resume = self.is_comparing() && self.compared.resumes;
+        Compared {
+            subject,
+            since: compared_fault.map_or(Instant::ZERO, |fault| fault.at),
+            shares_fault: removed_so_far != latest_fault,
+            suggestion,
+            due: judged_at.map(|at| self.run_point(at)),
+            resumes: self.running || suggestion.is_some() || was_to_resume,
+            change: change_of(variant).cloned(),
+            dial: dial_of(variant),
+            source: Some(Source { variant: variant.clone(), removed_fault }),
+            ..Compared::default()
+        }
+    }
+
+    /// Returns the fault that `variant` leaves out. After a rewind, it may be still to come.
+    fn fault_removed_by(&self, variant: &RunVariant) -> Option<Fault> {
+        let RunVariant::Without(id, _) = variant else { return None };
+        let faults = self.session.at_end().faults();
+        faults.into_iter().map(|(fault, _)| fault).find(|fault| fault.id == *id)
+    }
+
+    fn run_point(&self, at: Instant) -> RunPoint {
+        RunPoint { at, command_count: self.session.commands().len() }
     }
 
     /// Starts the other run again from the present branch, or closes a comparison that no longer
     /// applies to it.
     pub(super) fn restart_comparison(&mut self) {
-        let Some((variant, removed)) = self.compared.source.clone() else { return };
+        let Some(Source { variant, removed_fault }) = self.compared.source.clone() else { return };
         let faults = self.session.at_end().faults();
-        let applies = removed.is_none_or(|gone| faults.iter().any(|(fault, _)| *fault == gone));
-        match variant.begin(&self.session) {
-            Some(twin) if applies => {
-                self.other = Some(Box::new(ComparisonView::of(twin, &variant)));
-                self.compared.suggestion = None;
-                self.compared.due = None;
-                self.compared.contrast = None;
-                self.compared.since = self.compared.since.min(self.session.clock());
-            }
-            _ => {
-                self.close_comparison();
-            }
+        let still_applies =
+            removed_fault.is_none_or(|removed| faults.iter().any(|(fault, _)| *fault == removed));
+
+        if still_applies && let Some(other_run) = variant.begin(&self.session) {
+            self.other = Some(Box::new(ComparisonView::of(other_run, &variant)));
+            self.compared.suggestion = None;
+            self.compared.due = None;
+            self.compared.contrast = None;
+            self.compared.since = self.compared.since.min(self.session.clock());
+        } else {
+            self.close_comparison();
         }
     }
 
@@ -160,28 +226,33 @@ impl Lab {
         suggestion: Option<&Comparison>,
     ) -> Option<Instant> {
         let fault = &run.faults.last()?.fault;
-        let is_told = subject.walkthrough.as_ref().is_some_and(|walkthrough| {
-            let has_moment = !walkthrough.events.is_empty() || subject.finding.is_some();
-            has_moment && !walkthrough.occasion.is_repair && walkthrough.verdict_at <= run.now
-        });
-        if !is_told && suggestion.is_none() {
+        if suggestion.is_none() && !has_finished_walkthrough(subject, run.now) {
             return None;
         }
+
         // A timed fault has done the most harm just before it ends.
-        let period =
+        let until_worst =
             lasts(&fault.spec).map_or(VERDICT_PERIOD, |length| length - self.session.hop());
-        let start = suggestion.map_or(fault.at, |own| own.start_of(fault.at));
-        let least = suggestion.map_or(VERDICT_PERIOD, |own| own.period.max(VERDICT_PERIOD));
-        Some(run.now.max(start + period.max(least)))
+        let period = until_worst.max(VERDICT_PERIOD);
+        let judged_at = match suggestion {
+            Some(suggestion) => suggestion.start_of(fault.at) + period.max(suggestion.period),
+            None => fault.at + period,
+        };
+        Some(judged_at.max(run.now))
     }
 
     /// Closes the comparison, and plays on if it had paused the run. Returns whether there was one.
     pub(crate) fn close_comparison(&mut self) -> bool {
-        if self.other.take().is_none() {
+        if !self.is_comparing() {
             return false;
         }
+        self.other = None;
         let compared = std::mem::take(&mut self.compared);
-        self.running |= compared.due.is_some() && compared.resumes;
+
+        let had_paused_run = compared.due.is_some();
+        if had_paused_run && compared.resumes {
+            self.running = true;
+        }
         if compared.suggestion.is_some() {
             // The next class is tried on the leader again.
             self.mark = None;
@@ -189,23 +260,24 @@ impl Lab {
         true
     }
 
-    /// Returns the comparison for as long as it rests where the runs are judged.
+    /// Returns the comparison while both runs are paused where they are judged.
     pub(in crate::tui) fn judged_comparison(&self) -> Option<&Compared> {
-        let here = Some((self.session.clock(), self.session.commands().len()));
-        let is_there = self.comparison()?.is_there(&self.session) && self.compared.due == here;
-        (is_there && !self.running).then_some(&self.compared)
+        let has_caught_up = self.comparison()?.is_there(&self.session);
+        let is_due = self.compared.due == Some(self.run_point(self.session.clock()));
+        (has_caught_up && is_due && !self.running).then_some(&self.compared)
     }
 
     /// Makes both runs count from the compared fault, and this one name the subject's finding.
     pub(super) fn narrow_to_subject(&self, summaries: &mut [RunSummary<'_>; 2]) {
+        let [this_run, other_run] = summaries;
         let since = self.compared.since;
-        let [own, other] = summaries;
-        let delayed = self.compared.suggestion.map_or(since, |own| own.start_of(since));
-        if delayed <= own.assessment.now {
-            own.since = since;
-            other.since = delayed;
+        let other_since =
+            self.compared.suggestion.map_or(since, |suggestion| suggestion.start_of(since));
+        if other_since <= this_run.assessment.now {
+            this_run.since = since;
+            other_run.since = other_since;
         }
-        own.subject = self.subject_of(&own.assessment, None);
+        this_run.subject = self.subject_of(&this_run.assessment, None);
     }
 
     /// Finds the deciding moments and the results, once both runs have got there.
@@ -216,71 +288,83 @@ impl Lab {
     }
 
     fn contrast(&self) -> Option<Contrast> {
-        let twin = &self.comparison()?.twin;
-        let other = &twin.session;
-        let runs = [Assessment::with_scene(&self.session, &self.scene), Assessment::of(other)];
-        let own = runs[0].faults.last()?;
-        let moment = self.deciding_moment(&runs[0], &own.fault);
-        let reply = match runs[1].faults.last() {
-            Some(theirs) if self.compared.shares_fault => {
-                moment.counterpart(&until_repair(other, &theirs.fault), Some(&theirs.fault))
-            }
-            _ => moment.counterpart(other, None),
-        };
-        let mut sides = [Side::of(&runs[0], moment), Side::of(&runs[1], reply)];
-        let put_off = self.compared.suggestion.map(|offered| offered.start_of(own.fault.at));
-        sides[1].shift = if put_off > Some(own.fault.at) {
-            Some(Shift::Later(own.fault.id))
+        let comparison = self.comparison()?;
+        let other_session = comparison.session();
+        let runs =
+            [Assessment::with_scene(&self.session, &self.scene), Assessment::of(other_session)];
+        let [this_run, other_run] = &runs;
+        let fault = &this_run.faults.last()?.fault;
+
+        let moment = self.deciding_moment(this_run, fault);
+        let other_moment = if self.compared.shares_fault
+            && let Some(other_latest) = other_run.faults.last()
+        {
+            let other_fault = &other_latest.fault;
+            moment.counterpart(&until_repair(other_session, other_fault), Some(other_fault))
         } else {
-            twin.retargeted(&self.session).map(|(fault, _)| Shift::OtherNodes(fault))
+            moment.counterpart(other_session, None)
         };
-        Some(Contrast {
-            sides,
-            results: if self.compared.shares_fault {
-                results::of(&runs, self.compared.suggestion)
-            } else {
-                None
-            },
-        })
+
+        let this_side = Side::of(this_run, moment);
+        let mut other_side = Side::of(other_run, other_moment);
+        other_side.shift = self.shift_in_other_run(comparison, fault);
+        let results = if self.compared.shares_fault {
+            results::of(&runs, self.compared.suggestion)
+        } else {
+            None
+        };
+        Some(Contrast { sides: [this_side, other_side], results })
+    }
+
+    /// Returns whether the other run gets `fault` later, or gets a fault at other nodes.
+    fn shift_in_other_run(&self, comparison: &ComparisonView, fault: &Fault) -> Option<Shift> {
+        if let Some(suggestion) = self.compared.suggestion
+            && suggestion.start_of(fault.at) > fault.at
+        {
+            return Some(Shift::Later(fault.id));
+        }
+        let (retargeted_fault, _) = comparison.twin.retargeted(&self.session)?;
+        Some(Shift::OtherNodes(retargeted_fault))
     }
 
     fn deciding_moment(&self, run: &Assessment<'_>, fault: &Fault) -> Moment {
-        let subject = &self.compared.subject;
-        let occasion = Occasion { fault: fault.clone(), at: fault.at, is_repair: false };
-        // The user may have compared before the last step, or after a repair.
-        let told = self.pacing.narrator.narration.as_ref().map(|told| &told.walkthrough);
-        let mut walkthrough = match told.filter(|walkthrough| walkthrough.occasion == occasion) {
-            Some(walkthrough) => walkthrough.clone(),
-            None => Walkthrough::find(&until_repair(&self.session, fault), occasion),
-        };
-        walkthrough.events.retain(|event| event.record() < self.session.next_record());
+        let walkthrough = self.played_walkthrough_of(fault);
+
         // If the leader was replaced first, the steps lack the retry that the defence is about.
-        if self
-            .compared
-            .suggestion
-            .is_some_and(|defence| defence.measure == Some(Measure::RepeatedWork))
-            && walkthrough.events.iter().all(|step| step.fact != Fact::RecognisesDuplicate)
+        let measure = self.compared.suggestion.and_then(|defence| defence.measure);
+        let shows_duplicate =
+            walkthrough.events.iter().any(|step| step.fact == Fact::RecognisesDuplicate);
+        if measure == Some(Measure::RepeatedWork)
+            && !shows_duplicate
             && let Some(duplicate) = Moment::of_duplicate(&self.session, fault)
         {
             return duplicate;
         }
-        let named = subject.finding.as_ref().filter(|finding| finding.at >= fault.at);
-        // Steps in which the cluster copes do not show how it has stopped, or has become unsafe, since.
-        let has_stopped = Verdict::of(run, None)
-            .is_some_and(|verdict| verdict.outcome == Outcome::Stopped)
-            && walkthrough
-                .events
-                .last()
-                .is_some_and(|last| walkthrough.link(&last.fact) == Link::Reaction)
-            && walkthrough.lab_experiment.is_some();
-        let is_beside_steps =
-            has_stopped || !walkthrough.is_unsafe && named.is_some_and(Finding::is_safety);
-        if !is_beside_steps && let Some(step) = Moment::deciding(&self.session, &walkthrough) {
+
+        let finding =
+            self.compared.subject.finding.as_ref().filter(|finding| finding.at >= fault.at);
+        if steps_show_outcome(&walkthrough, run, finding)
+            && let Some(step) = Moment::deciding(&self.session, &walkthrough)
+        {
             return step;
         }
-        match named {
+        match finding {
             Some(finding) => Moment::of_finding(&self.session, finding),
             None => Moment { at: self.session.clock(), topic: Topic::Background, event: None },
         }
+    }
+
+    /// Returns a fault's walkthrough, with only the steps that the run has reached. The user may have
+    /// compared before the last step, or after a repair, which has a walkthrough of its own.
+    fn played_walkthrough_of(&self, fault: &Fault) -> Walkthrough {
+        let occasion = Occasion { fault: fault.clone(), at: fault.at, is_repair: false };
+        let mut walkthrough = match &self.pacing.narrator.narration {
+            Some(narration) if narration.walkthrough.occasion == occasion => {
+                narration.walkthrough.clone()
+            }
+            _ => Walkthrough::find(&until_repair(&self.session, fault), occasion),
+        };
+        walkthrough.events.retain(|step| step.record() < self.session.next_record());
+        walkthrough
     }
 }

@@ -65,55 +65,85 @@ pub(crate) fn unfinished_setting(variant: &RunVariant) -> Option<&str> {
 
 /// Lists the active faults, newest first, or else the last one that was healed.
 fn faults_in_question<'a>(run: &'a Assessment<'_>) -> Vec<&'a AssessedFault> {
-    let active = run.faults.iter().rev().filter(|fault| fault.healed.is_none());
-    let active: Vec<&AssessedFault> = active.collect();
-    if active.is_empty() { run.faults.last().into_iter().collect() } else { active }
+    let active: Vec<_> = run.faults.iter().rev().filter(|fault| fault.healed.is_none()).collect();
+    if active.is_empty()
+        && let Some(last_healed) = run.faults.last()
+    {
+        return vec![last_healed];
+    }
+    active
 }
 
 impl Lab {
     /// Lists what the run can be compared with. A suggested comparison comes first.
     pub(crate) fn comparisons(&self) -> Vec<(Group, RunVariant)> {
-        let run = Assessment::with_scene(&self.session, &self.scene);
-        let suggestion = self.suggested_comparison(&run);
+        let present = Assessment::with_scene(&self.session, &self.scene);
+        let suggestion = self.suggested_comparison(&present);
+
         // After a rewind to where no fault is active, the comparison is about those to come.
         let end = self.session.at_end();
-        let has_active = run.faults.iter().any(|fault| fault.healed.is_none());
-        let run = if has_active || !self.session.in_past() { run } else { Assessment::of(&end) };
+        let has_active_fault = present.faults.iter().any(|fault| fault.healed.is_none());
+        let run = if self.session.in_past() && !has_active_fault {
+            Assessment::of(&end)
+        } else {
+            present
+        };
         let faults = faults_in_question(&run);
-        let mut rows = Vec::from_iter(suggestion.map(|own| (Group::WhatIf, variant_of(own))));
+
+        let mut rows = Vec::new();
+        if let Some(suggestion) = suggestion {
+            rows.push((Group::WhatIf, variant_of(suggestion)));
+        }
+
         for (name, change) in relevance::monitors_against(&faults, self.session.scenario()) {
-            if suggestion.is_none_or(|own| own.name != name) {
+            let is_suggested = suggestion.is_some_and(|suggestion| suggestion.name == name);
+            if !is_suggested {
                 rows.push((Group::Defences, RunVariant::Named(name.to_owned(), change)));
             }
         }
-        let settings = Settings::of(&self.session);
-        for number in numbers::main(&self.session, &faults[..faults.len().min(FAULTS_MAX)]) {
-            // A fault from a script's line has no settings.
-            let Some(present) = settings.named(&number.path) else { continue };
-            let name = format!("with another {} (now {})", number.title, present.shown());
-            let change = Change::Setting(format!("{}=", number.path));
-            rows.push((Group::Numbers, RunVariant::Named(name, change)));
-        }
-        let written = for_rerun(&end);
-        let is_defence = |change: &Change| relevance::is_defence(change, &faults, &run, &written);
+
+        rows.extend(self.number_rows(&faults));
+
+        let scenario = for_rerun(&end);
+        let is_defence = |change: &Change| relevance::is_defence(change, &faults, &run, &scenario);
         for variant in RunVariant::all(&self.session, self.what_ifs()) {
-            if suggestion.is_none_or(|own| variant != RunVariant::With(own.change())) {
+            let is_suggested = suggestion
+                .is_some_and(|suggestion| variant == RunVariant::With(suggestion.change()));
+            if !is_suggested {
                 rows.push(self.place_comparison(variant, is_defence));
             }
         }
+
         rows.order_by_key(|(group, _)| *group);
         rows
     }
 
+    /// Lists the rows that ask for another value of a number of the scenario, or of one of `faults`.
+    fn number_rows(&self, faults: &[&AssessedFault]) -> Vec<(Group, RunVariant)> {
+        let settings = Settings::of(&self.session);
+        let newest_faults = &faults[..faults.len().min(FAULTS_MAX)];
+        let mut rows = Vec::new();
+        for number in numbers::main(&self.session, newest_faults) {
+            // A fault from a script's line has no settings.
+            let Some(setting) = settings.named(&number.path) else { continue };
+            let name = format!("with another {} (now {})", number.title, setting.shown());
+            let change = Change::Setting(format!("{}=", number.path));
+            rows.push((Group::Numbers, RunVariant::Named(name, change)));
+        }
+        rows
+    }
+
+    /// Chooses the heading for a comparison, and adds to its name any note that it needs.
     fn place_comparison(
         &self,
         variant: RunVariant,
         is_defence: impl Fn(&Change) -> bool,
     ) -> (Group, RunVariant) {
         let RunVariant::With(change) = &variant else { return (Group::of(&variant), variant) };
-        if matches!(change, Change::Setting(text) if self.asked.contains(text)) {
+        if matches!(change, Change::Setting(text) if self.what_ifs().contains(text)) {
             return (Group::WhatIf, variant);
         }
+
         if let Some(missing) = relevance::missing_prerequisite(change, &self.session) {
             let needs = match missing {
                 Prerequisite::CorruptData => "corrupt data",
@@ -123,8 +153,9 @@ impl Lab {
             let name = format!("{variant} (needs {needs})");
             return (Group::Unused, RunVariant::Named(name, change.clone()));
         }
+
         let group = if is_defence(change) { Group::Defences } else { Group::of(&variant) };
-        // One lucky run would otherwise recommend it.
+        // Without this note, one lucky run would recommend a switch that weakens safety.
         if let Change::Switch { switch, on: true } = change
             && let SafetyRole::Weakens(_) = safety_role(switch)
         {

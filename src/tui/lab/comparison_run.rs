@@ -35,17 +35,27 @@ impl ComparisonView {
         ComparisonView { twin, name: variant.to_string(), scene, faults }
     }
 
+    /// Returns the comparison run's session.
+    pub(crate) const fn session(&self) -> &Session {
+        &self.twin.session
+    }
+
     /// Returns whether the comparison run has reached the same virtual time as the main run.
     pub fn is_there(&self, run: &Session) -> bool {
-        self.twin.session.clock() == run.clock()
+        self.session().clock() == run.clock()
     }
 
     /// Advances or rewinds the comparison run to the virtual time of `run`, stopping early if
     /// `out_of_time` returns `true`.
     pub fn follow(&mut self, run: &Session, out_of_time: &mut dyn FnMut() -> bool) {
-        while !self.twin.follow(run, STEPS_PER_SLICE) && !out_of_time() {}
-        self.scene = self.twin.session.scene();
-        self.faults = self.twin.session.faults();
+        loop {
+            let has_caught_up = self.twin.follow(run, STEPS_PER_SLICE);
+            if has_caught_up || out_of_time() {
+                break;
+            }
+        }
+        self.scene = self.session().scene();
+        self.faults = self.session().faults();
     }
 
     /// Applies a user command to the comparison run, at the current virtual time of the main run

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::incidents::{Incident, IncidentRun, Playhead, Rerun, TRIP_US, failing_part};
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Scenario, Seek, Session};
-use crate::sim::{Address, Instant};
+use crate::sim::{Address, Instant, Span};
 use crate::tui::lab::Lab;
 use crate::tui::lab::playback_speed::EventProximity;
 use crate::tui::lab::repair::Repairs;
@@ -16,9 +16,10 @@ const STEPS_PER_SLICE: u64 = 256;
 /// A session that is at most this many samples behind the story catches up with it at once.
 const LAG_MAX: usize = 10;
 
-/// Two distances from the incident's nearest event, in simulated seconds. Automatic playback is
-/// slow within the first distance, fast beyond the second, and normal in between.
-const EVENT_PROXIMITY_SECS: (usize, usize) = (2, 10);
+/// Automatic playback is slow within this many simulated seconds of the incident's nearest event.
+const NEAR_EVENT_SECS: usize = 2;
+/// Beyond this distance from that event, it is fast.
+const FAR_FROM_EVENT_SECS: usize = 10;
 
 /// The page of the incident view that is shown below its header.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -43,6 +44,14 @@ pub(crate) enum SeekTarget {
     Opening,
 }
 
+/// A rerun that is still being simulated.
+#[derive(Debug)]
+struct UnfinishedRerun {
+    /// The indices of the what-ifs that it applies.
+    what_ifs: Vec<usize>,
+    rerun: Box<Rerun>,
+}
+
 /// The state of the incident view.
 #[derive(Debug)]
 pub(crate) struct IncidentPlayer {
@@ -63,7 +72,7 @@ pub(crate) struct IncidentPlayer {
     pub completed_reruns: BTreeMap<Vec<usize>, IncidentRun>,
     /// The what-ifs that the user has run. The menu hides the others' results.
     pub revealed: BTreeSet<usize>,
-    pub rerun: Option<(Vec<usize>, Box<Rerun>)>,
+    unfinished_rerun: Option<UnfinishedRerun>,
     /// The session's scenario, paired with the indices of the incident's alternative scenarios
     /// (what-ifs) that were applied to produce it. The indices are `None` if the scenario differs
     /// from the real incident in any other way.
@@ -77,7 +86,7 @@ pub(crate) struct IncidentPlayer {
     /// Where the story is, unless a lesson or a talk controls time. The session follows it.
     pub playhead: Playhead,
     /// The sample at which the session was left. If it is elsewhere, something else has moved it.
-    followed: usize,
+    session_sample: usize,
     /// The run of the session's scenario and seed, if that is stored.
     stored: Option<IncidentRun>,
     /// How far the request on the map has got, or `None` while it rests.
@@ -131,6 +140,10 @@ pub(super) const fn sample_at(at: Instant) -> usize {
     (at.0 / PERIOD.0) as usize
 }
 
+pub(super) const fn time_of_sample(sample: usize) -> Instant {
+    Instant(sample as u64 * PERIOD.0)
+}
+
 impl IncidentPlayer {
     pub fn new(incident: &'static Incident, session: &Session) -> IncidentPlayer {
         let scenario = session.scenario();
@@ -144,43 +157,63 @@ impl IncidentPlayer {
             compared_what_ifs: Vec::new(),
             completed_reruns: BTreeMap::new(),
             revealed: BTreeSet::new(),
-            rerun: None,
+            unfinished_rerun: None,
             applied: (scenario.clone(), incident.applied_what_ifs(scenario)),
             typed_settings: None,
             repairs: None,
             opened_on: None,
             pending_seek: None,
             playhead: Playhead::default(),
-            followed: sample_at(session.clock()),
+            session_sample: sample_at(session.clock()),
             stored: incident.stored_run(scenario, session.seed()),
             trip_us: None,
             is_brief: false,
         };
-        if player.applied.1.is_none() {
+
+        if player.applied_what_ifs().is_none() {
             player.repairs = Repairs::of(incident, scenario);
         }
         let run = player.known(session);
-        player.playhead = match player.followed {
-            0 => Playhead::opening(&run, 0, &player.opening()),
-            at => Playhead::at(&run, at),
+        player.playhead = match player.session_sample {
+            0 => player.playhead_at_opening(&run, 0),
+            sample => Playhead::at(&run, sample),
         };
         player
+    }
+
+    /// Returns the indices of the what-ifs that produce the session's scenario, or `None` if it
+    /// differs from the real incident in any other way.
+    pub fn applied_what_ifs(&self) -> Option<&[usize]> {
+        let (_, what_ifs) = &self.applied;
+        what_ifs.as_deref()
     }
 
     /// Returns the first sentence of the story.
     pub fn opening(&self) -> String {
         let incident = self.incident;
-        let own = self.applied.1.iter().flatten().filter(|_| self.compared_what_ifs.is_empty());
-        let changes = self.compared_what_ifs.iter().chain(own).map(|it| &incident.what_ifs[*it]);
-        match changes.collect::<Vec<_>>()[..] {
+        let shown_what_ifs = if self.compared_what_ifs.is_empty() {
+            self.applied_what_ifs().unwrap_or_default()
+        } else {
+            &self.compared_what_ifs
+        };
+        match shown_what_ifs {
             [] if let Some(settings) = &self.typed_settings => {
                 format!("This is the same day with {settings}.")
             }
             [] if let Some(repairs) = &self.repairs => repairs.opening(incident),
-            [] => incident.opening.as_ref().map_or(&incident.summary, |it| &it.says).clone(),
-            [only] => only.description(),
-            ref all => all.iter().map(|it| &*it.says).collect::<Vec<_>>().join(" "),
+            [] if let Some(opening) = &incident.opening => opening.says.clone(),
+            [] => incident.summary.clone(),
+            [only] => incident.what_ifs[*only].description(),
+            several => {
+                let sentences = several.iter().map(|index| incident.what_ifs[*index].says.as_str());
+                sentences.collect::<Vec<_>>().join(" ")
+            }
         }
+    }
+
+    /// Returns the playhead that tells the first sentence, just before the steps at `sample`.
+    fn playhead_at_opening(&self, run: &IncidentRun, sample: usize) -> Playhead {
+        Playhead::opening(run, sample, &self.opening())
     }
 
     /// Names the settings in which the run that is shown differs from the baseline, if any.
@@ -192,10 +225,12 @@ impl IncidentPlayer {
         if let Some(repairs) = &self.repairs {
             return Some(repairs.title(incident));
         }
-        match &self.applied.1 {
-            _ if self.typed_settings.is_some() => self.typed_settings.clone(),
+        if let Some(settings) = &self.typed_settings {
+            return Some(settings.clone());
+        }
+        match self.applied_what_ifs() {
             None => Some("other settings".to_owned()),
-            Some(what_ifs) if what_ifs.is_empty() => None,
+            Some([]) => None,
             Some(what_ifs) => Some(incident.what_if_titles(what_ifs)),
         }
     }
@@ -204,7 +239,7 @@ impl IncidentPlayer {
     pub fn is_baseline(&self, session: &Session) -> bool {
         self.compared_what_ifs.is_empty()
             && session.commands().is_empty()
-            && self.applied.1.as_ref().is_some_and(Vec::is_empty)
+            && matches!(self.applied_what_ifs(), Some([]))
     }
 
     /// Returns whether the story has the file's sentences.
@@ -214,37 +249,56 @@ impl IncidentPlayer {
 
     /// Shows the run with these what-ifs from where it leaves the baseline.
     pub fn compare(&mut self, what_ifs: Vec<usize>) {
-        (self.compared_what_ifs, self.selected) = (what_ifs, None);
+        self.compared_what_ifs = what_ifs;
+        self.selected = None;
         self.open(Page::Cascade);
         self.advance_rerun();
     }
 
     /// Keeps up with a session that a lesson has replaced, or that something else has moved.
     pub fn sync(&mut self, session: &Session) {
-        let (scenario, at) = (session.scenario(), sample_at(session.clock()));
-        if self.applied.0 != *scenario {
+        let scenario = session.scenario();
+        let (known_scenario, _) = &self.applied;
+        if known_scenario != scenario {
             self.applied = (scenario.clone(), self.incident.applied_what_ifs(scenario));
             self.stored = self.incident.stored_run(scenario, session.seed());
         }
-        if std::mem::replace(&mut self.followed, at) != at && self.incident.can_measure(scenario) {
-            self.playhead = Playhead::at(&self.known(session), at.min(self.incident.last_sample()));
+
+        let sample = sample_at(session.clock());
+        let has_moved = sample != self.session_sample;
+        self.session_sample = sample;
+        if has_moved && self.incident.can_measure(scenario) {
+            let run = self.known(session);
+            self.playhead = Playhead::at(&run, sample.min(self.incident.last_sample()));
         }
     }
 
     pub(in crate::tui) fn open(&mut self, page: Page) {
-        (self.page, self.scroll) = (page, 0);
+        self.page = page;
+        self.scroll = 0;
+
         // A slide may show a what-if already, and the question is then what else would help.
-        self.menu.1 = self.applied.1.iter().flatten().copied().collect();
+        let applied = self.applied_what_ifs().unwrap_or_default().iter().copied().collect();
+        let (_, ticked) = &mut self.menu;
+        *ticked = applied;
     }
 
     /// Returns all that is known of the run that is shown, including what is still to be played.
     pub fn known(&self, session: &Session) -> IncidentRun {
-        let under_way = self.rerun.as_ref().filter(|it| it.0 == self.compared_what_ifs);
-        let what_if = self.completed_reruns.get(&self.compared_what_ifs).cloned();
-        what_if
-            .or_else(|| Some(under_way?.1.so_far()))
-            .or_else(|| self.stored.clone().filter(|_| session.commands().is_empty()))
-            .unwrap_or_else(|| self.simulated(session))
+        if let Some(completed) = self.completed_reruns.get(&self.compared_what_ifs) {
+            return completed.clone();
+        }
+        if let Some(unfinished) = &self.unfinished_rerun
+            && unfinished.what_ifs == self.compared_what_ifs
+        {
+            return unfinished.rerun.so_far();
+        }
+        if let Some(stored) = &self.stored
+            && session.commands().is_empty()
+        {
+            return stored.clone();
+        }
+        self.simulated(session)
     }
 
     fn simulated(&self, session: &Session) -> IncidentRun {
@@ -255,50 +309,114 @@ impl IncidentPlayer {
         }
     }
 
+    fn has_work(&self) -> bool {
+        self.pending_seek.is_some() || self.trip_us.is_some() || self.next_needed_rerun().is_some()
+    }
+
     /// Returns the next combination of alternative scenarios (what-ifs) that the screen needs and
     /// that has not been simulated yet.
     fn next_needed_rerun(&self) -> Option<Vec<usize>> {
-        let lists_all = self.page == Page::Explanation;
-        let singles = (0..self.incident.what_ifs.len()).filter(|_| lists_all).map(|k| vec![k]);
-        let compared = Some(self.compared_what_ifs.clone()).filter(|compared| !compared.is_empty());
-        compared
-            .into_iter()
-            .chain(singles)
-            .find(|what_ifs| !self.completed_reruns.contains_key(what_ifs))
+        let is_missing = |what_ifs: &[usize]| !self.completed_reruns.contains_key(what_ifs);
+        if !self.compared_what_ifs.is_empty() && is_missing(&self.compared_what_ifs) {
+            return Some(self.compared_what_ifs.clone());
+        }
+
+        // Only the explanation needs the result of each what-if by itself.
+        if self.page != Page::Explanation {
+            return None;
+        }
+        let index = (0..self.incident.what_ifs.len()).find(|&index| is_missing(&[index]))?;
+        Some(vec![index])
     }
 
     /// Simulates a short stretch of a rerun that the screen is waiting for. Returns `false` if no
     /// rerun is needed.
     fn advance_rerun(&mut self) -> bool {
-        let Some(wanted) = self.next_needed_rerun() else { return false };
-        let current = self.rerun.take().filter(|(what_ifs, _)| *what_ifs == wanted);
-        let mut rerun = if let Some((_, rerun)) = current {
-            rerun
-        } else {
-            let (incident, seed) = (self.incident, self.incident.seed);
-            let scenario = incident.scenario_with(&wanted).expect("checked when it was chosen");
-            if let Some(run) = incident.stored_run(&scenario, seed) {
-                self.completed_reruns.insert(wanted, run);
-                return true;
+        let Some(what_ifs) = self.next_needed_rerun() else { return false };
+        let incident = self.incident;
+
+        let mut rerun = match self.unfinished_rerun.take() {
+            Some(unfinished) if unfinished.what_ifs == what_ifs => unfinished.rerun,
+            _ => {
+                let scenario =
+                    incident.scenario_with(&what_ifs).expect("checked when it was chosen");
+                if let Some(stored) = incident.stored_run(&scenario, incident.seed) {
+                    self.completed_reruns.insert(what_ifs, stored);
+                    return true;
+                }
+                Box::new(Rerun::new(incident, scenario, incident.seed))
             }
-            Box::new(Rerun::new(incident, scenario, seed))
         };
-        if rerun.advance() {
-            self.completed_reruns.insert(wanted, rerun.finish());
+
+        let is_finished = rerun.advance();
+        if is_finished {
+            self.completed_reruns.insert(what_ifs, rerun.finish());
         } else {
-            self.rerun = Some((wanted, rerun));
+            self.unfinished_rerun = Some(UnfinishedRerun { what_ifs, rerun });
         }
         true
+    }
+
+    /// Returns where a seek leads in `run`, or `None` until the simulation has got that far.
+    fn seek_destination(
+        &self,
+        target: SeekTarget,
+        run: &IncidentRun,
+        session: &Session,
+        user_controls_time: bool,
+    ) -> Option<Playhead> {
+        let is_whole = user_controls_time && self.is_whole(session);
+        let current = if user_controls_time {
+            self.playhead
+        } else {
+            Playhead::at(run, sample_at(session.clock()))
+        };
+
+        // Nothing is simulated ahead for a lesson or a talk, so their seeks do not wait for it.
+        match target {
+            SeekTarget::Sample(sample) if user_controls_time && sample > run.current_sample() => {
+                None
+            }
+            SeekTarget::Sample(sample) => Some(Playhead::at(run, sample)),
+            SeekTarget::NextStep => match current.next(run, is_whole) {
+                Some(next) => Some(next),
+                None if user_controls_time && !run.is_over() => None,
+                None => Some(Playhead::at(run, run.incident.last_sample())),
+            },
+            SeekTarget::PreviousStep => {
+                let previous = current.previous(run, is_whole);
+                Some(previous.unwrap_or_else(|| self.playhead_at_opening(run, 0)))
+            }
+            SeekTarget::Opening => Some(self.playhead_at_opening(run, self.opening_sample(run)?)),
+        }
+    }
+
+    /// Returns the sample at which the story of `run` begins, or `None` until that is simulated.
+    fn opening_sample(&self, run: &IncidentRun) -> Option<usize> {
+        let has_other_settings =
+            !self.compared_what_ifs.is_empty() || self.typed_settings.is_some();
+        if has_other_settings {
+            return match run.divergence(&run.incident.actual_run()) {
+                Some(sample) => Some(sample),
+                None if run.is_over() => Some(0),
+                None => None,
+            };
+        }
+
+        let Some(repairs) = &self.repairs else { return Some(0) };
+        let before_repair = repairs.sample().min(run.incident.last_sample());
+        (before_repair <= run.current_sample()).then_some(before_repair + 1)
     }
 
     /// Rates how close the current time is to an event of the incident. Automatic playback slows
     /// down near those events.
     pub fn event_proximity(&self, session: &Session) -> EventProximity {
-        let (now, steps) = (sample_at(session.clock()), self.known(session).timeline());
-        let later = steps.iter().filter(|(_, at)| *at > 0);
-        match later.map(|(_, at)| at.abs_diff(now)).min() {
-            Some(distance) if distance <= EVENT_PROXIMITY_SECS.0 => EventProximity::High,
-            Some(distance) if distance > EVENT_PROXIMITY_SECS.1 => EventProximity::Low,
+        let now = sample_at(session.clock());
+        let timeline = self.known(session).timeline();
+        let event_samples = timeline.iter().map(|(_, sample)| *sample).filter(|sample| *sample > 0);
+        match event_samples.map(|sample| sample.abs_diff(now)).min() {
+            Some(distance) if distance <= NEAR_EVENT_SECS => EventProximity::High,
+            Some(distance) if distance > FAR_FROM_EVENT_SECS => EventProximity::Low,
             _ => EventProximity::Normal,
         }
     }
@@ -307,10 +425,9 @@ impl IncidentPlayer {
 impl Lab {
     /// Returns whether an incident's story is in front, and not a text page or a selected step.
     pub(in crate::tui) fn is_telling_story(&self) -> bool {
-        let is_story = |it: &IncidentPlayer| {
-            matches!(it.page, Page::Cascade | Page::Chart | Page::Summary) && it.selected.is_none()
-        };
-        self.user_controls_time() && self.incident.shown().is_some_and(is_story)
+        let Some(player) = self.incident.shown() else { return false };
+        let is_story_page = matches!(player.page, Page::Cascade | Page::Chart | Page::Summary);
+        self.user_controls_time() && is_story_page && player.selected.is_none()
     }
 
     #[cfg(feature = "terminal")]
@@ -333,10 +450,14 @@ impl Lab {
 
     /// Returns whether something is selected, other than by `park_incident` or a lesson.
     pub(in crate::tui) fn has_own_selection(&self) -> bool {
-        let given = self.incident.player().and_then(|player| player.opened_on);
-        let given = given.or_else(|| self.leading_lesson()?.tutor().selects(self.session()));
-        self.selection() != Selection::Nothing
-            && Some(self.selection()) != given.map(Selection::Member)
+        let opened_on = self.incident.player().and_then(|player| player.opened_on);
+        let preselected =
+            opened_on.or_else(|| self.leading_lesson()?.tutor().selects(self.session()));
+        match self.selection() {
+            Selection::Nothing => false,
+            Selection::Member(member) => Some(member) != preselected,
+            _ => true,
+        }
     }
 
     /// Returns from the service graph to the story.
@@ -350,8 +471,10 @@ impl Lab {
 
     /// Returns the sample that the incident view shows.
     pub(in crate::tui) fn shown_sample(&self) -> usize {
-        let player = self.incident.shown().filter(|_| self.user_controls_time());
-        player.map_or(sample_at(self.session.clock()), |it| it.playhead.at)
+        match self.incident.shown() {
+            Some(player) if self.user_controls_time() => player.playhead.at,
+            _ => sample_at(self.session.clock()),
+        }
     }
 
     /// Moves the story to a sample, which the session then follows.
@@ -363,11 +486,11 @@ impl Lab {
 
     /// Returns whether the session must be simulated ahead to learn what the story tells next.
     fn looks_ahead(&self) -> bool {
-        self.incident.shown().is_some_and(|player| {
-            let is_stored = player.stored.is_some() && self.session.commands().is_empty();
-            let is_wanted = self.user_controls_time() && !is_stored;
-            is_wanted && self.session.frontier().at <= player.incident.end()
-        })
+        let Some(player) = self.incident.shown() else { return false };
+        let is_stored = player.stored.is_some() && self.session.commands().is_empty();
+        self.user_controls_time()
+            && !is_stored
+            && self.session.frontier().at <= player.incident.end()
     }
 
     fn is_apart_from_story(&self) -> bool {
@@ -375,14 +498,9 @@ impl Lab {
     }
 
     pub(super) fn has_incident_work(&self) -> bool {
-        let has_work = |player: &IncidentPlayer| {
-            player.pending_seek.is_some()
-                || player.trip_us.is_some()
-                || player.next_needed_rerun().is_some()
-        };
         self.looks_ahead()
             || self.is_apart_from_story()
-            || self.incident.shown().is_some_and(has_work)
+            || self.incident.shown().is_some_and(IncidentPlayer::has_work)
     }
 
     /// Moves the session a little towards the story. Returns whether it had anywhere to go.
@@ -390,93 +508,91 @@ impl Lab {
         if !self.is_apart_from_story() {
             return false;
         }
-        let (target, now) = (Instant(self.shown_sample() as u64 * PERIOD.0), self.session.clock());
-        let known = target.min(self.session.frontier().at);
-        if target < now || sample_at(known) > sample_at(now) + LAG_MAX {
-            self.session.seek(Seek::Time(known));
+
+        // Seek over what has been simulated already, and then simulate a slice of the remainder.
+        let now = self.session.clock();
+        let target = time_of_sample(self.shown_sample());
+        let seek_time = target.min(self.session.frontier().at);
+        let is_far_behind = sample_at(seek_time) > sample_at(now) + LAG_MAX;
+        if target < now || is_far_behind {
+            self.session.seek(Seek::Time(seek_time));
         }
         self.session.advance_to(target.max(self.session.clock()), STEPS_PER_SLICE);
-        let at = sample_at(self.session.clock());
+
         if let Some(player) = self.incident.shown_mut() {
-            player.followed = at;
+            player.session_sample = sample_at(self.session.clock());
         }
         true
     }
 
     /// Brings the session to the story's minute, if that is quick. Returns whether it is there.
     pub(in crate::tui) fn catch_up_with_story(&mut self) -> bool {
-        let reached = sample_at(self.session.frontier().at.max(self.session.clock()));
-        while self.shown_sample() <= reached + LAG_MAX && self.follow_story() {}
+        let last_simulated = sample_at(self.session.frontier().at.max(self.session.clock()));
+        while self.shown_sample() <= last_simulated + LAG_MAX && self.is_apart_from_story() {
+            self.follow_story();
+        }
         self.refresh();
         !self.is_apart_from_story()
     }
 
     /// Runs the background work until it is done or `out_of_time` returns `true`.
     pub(super) fn work_on_incident(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        let before = self.session.position();
+        if self.incident.shown().is_none() {
+            return;
+        }
+
+        let position_before = self.session.position();
         loop {
-            let looks_ahead = self.looks_ahead();
-            let Some(player) = self.incident.shown_mut() else { return };
-            let has_worked = player.advance_rerun()
-                || looks_ahead && !self.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE)
-                || self.follow_story();
+            let has_worked = self.do_slice_of_incident_work();
             if !has_worked || out_of_time() {
                 break;
             }
         }
-        if self.session.position() != before {
+        if self.session.position() != position_before {
             self.refresh();
         }
         self.complete_seek();
     }
 
+    /// Does a little of the most urgent background work. Returns `false` if none is left.
+    fn do_slice_of_incident_work(&mut self) -> bool {
+        let Some(player) = self.incident.shown_mut() else { return false };
+        if player.advance_rerun() {
+            return true;
+        }
+        if self.looks_ahead() {
+            let is_done = self.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE);
+            if !is_done {
+                return true;
+            }
+        }
+        self.follow_story()
+    }
+
     /// Completes a pending seek, once the simulation has got that far.
     pub(in crate::tui) fn complete_seek(&mut self) {
-        let is_free = self.user_controls_time();
+        let user_controls_time = self.user_controls_time();
         let Some(player) = self.incident.shown_mut() else { return };
         let Some(target) = player.pending_seek else { return };
-        let (run, now) = (player.known(&self.session), sample_at(self.session.clock()));
-        let is_whole = is_free && player.is_whole(&self.session);
-        let here = if is_free { player.playhead } else { Playhead::at(&run, now) };
-        let (opening, last) =
-            (|at| Playhead::opening(&run, at, &player.opening()), run.incident.last_sample());
-        let found = match target {
-            SeekTarget::Sample(at) => {
-                (at <= run.current_sample() || !is_free).then(|| Playhead::at(&run, at))
-            }
-            SeekTarget::NextStep => {
-                let is_last = run.is_over() || !is_free;
-                here.next(&run, is_whole).or_else(|| is_last.then(|| Playhead::at(&run, last)))
-            }
-            SeekTarget::PreviousStep => {
-                Some(here.previous(&run, is_whole).unwrap_or_else(|| opening(0)))
-            }
-            SeekTarget::Opening
-                if player.compared_what_ifs.is_empty()
-                    && player.typed_settings.is_none()
-                    && let Some(repairs) = &player.repairs =>
-            {
-                let at = repairs.sample().min(last);
-                (at <= run.current_sample()).then(|| opening(at + 1))
-            }
-            SeekTarget::Opening
-                if player.compared_what_ifs.is_empty() && player.typed_settings.is_none() =>
-            {
-                Some(opening(0))
-            }
-            SeekTarget::Opening => run
-                .divergence(&run.incident.actual_run())
-                .or(run.is_over().then_some(0))
-                .map(opening),
+        let run = player.known(&self.session);
+        let Some(destination) =
+            player.seek_destination(target, &run, &self.session, user_controls_time)
+        else {
+            return;
         };
-        let Some(found) = found else { return };
-        (player.pending_seek, player.selected, player.playhead) = (None, None, found);
-        player.trip_us = (is_free && !run.incident.request.is_empty()).then_some(0);
+
+        player.pending_seek = None;
+        player.selected = None;
+        player.playhead = destination;
+        let shows_request = user_controls_time && !run.incident.request.is_empty();
+        player.trip_us = if shows_request { Some(0) } else { None };
         if player.page == Page::Summary {
             player.open(Page::Cascade);
         }
-        if !is_free {
-            let at = Instant(found.at as u64 * PERIOD.0);
+
+        // A lesson or a talk shows the session's time, so the session has to move too.
+        if !user_controls_time {
+            let at = time_of_sample(destination.at);
             self.seek(Seek::Time(at));
             self.session.advance_to(at, u64::MAX);
             self.refresh();
@@ -487,26 +603,37 @@ impl Lab {
     /// Plays the story and the request on the map.
     pub(super) fn play_story(&mut self, real_us: u64) {
         let Some(player) = self.incident.shown_mut() else { return };
-        let trip = player.trip_us.map(|it| it + real_us).filter(|it| *it < TRIP_US);
-        player.trip_us = trip.or(self.running.then_some(0));
+        // A request always finishes its trip, but the next one starts only while the story plays.
+        player.trip_us = match player.trip_us {
+            Some(trip_us) if trip_us + real_us < TRIP_US => Some(trip_us + real_us),
+            _ if self.running => Some(0),
+            _ => None,
+        };
+
         if self.running && player.pending_seek.is_none() {
-            let (run, is_whole) = (player.known(&self.session), player.is_whole(&self.session));
-            player.playhead.play(&run, is_whole, self.pace.due(real_us).0);
+            let run = player.known(&self.session);
+            let is_whole = player.is_whole(&self.session);
+            let Span(elapsed_us) = self.pace.due(real_us);
+            player.playhead.play(&run, is_whole, elapsed_us);
             self.stop_at_end();
         }
     }
 
     /// Stops playback at the end of the incident, and shows the summary.
     pub(super) fn stop_at_end(&mut self) {
-        let is_free = self.user_controls_time();
+        let user_controls_time = self.user_controls_time();
         let Some(player) = self.incident.shown_mut() else { return };
-        if !is_free {
-            self.running &= self.session.clock() < player.incident.end();
-        } else if player
-            .playhead
-            .is_over(&player.known(&self.session), player.is_whole(&self.session))
-        {
-            (self.running, player.trip_us) = (false, None);
+        if !user_controls_time {
+            if self.session.clock() >= player.incident.end() {
+                self.running = false;
+            }
+            return;
+        }
+
+        let run = player.known(&self.session);
+        if player.playhead.is_over(&run, player.is_whole(&self.session)) {
+            self.running = false;
+            player.trip_us = None;
             if matches!(player.page, Page::Cascade | Page::Chart) {
                 player.open(Page::Summary);
             }

@@ -1,10 +1,9 @@
 //! The user's own repair of an incident: the run with it, and what the screen says about it.
 
 use super::Lab;
-use super::incident_player::{IncidentPlayer, SeekTarget, sample_at};
+use super::incident_player::{IncidentPlayer, SeekTarget, sample_at, time_of_sample};
 use crate::english;
 use crate::incidents::{Incident, IncidentRun, Obstacle, Repair};
-use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{FaultStatus, Origin, Scenario, Session};
 use crate::sim::{Instant, Span};
 
@@ -15,35 +14,54 @@ const DELAY: Span = Span::millis(1);
 #[derive(Debug)]
 pub(crate) struct Repairs {
     /// Never empty.
-    made: Vec<(&'static Repair, Instant)>,
+    made: Vec<TimedRepair>,
     /// How else the run differs from the baseline.
     pub other_changes: Option<String>,
     /// The run up to the latest repair. It is shown until the new session has got that far.
     pub past: Option<IncidentRun>,
 }
 
+#[derive(Clone, Copy, Debug)]
+struct TimedRepair {
+    repair: &'static Repair,
+    at: Instant,
+}
+
+impl TimedRepair {
+    fn describe(self, incident: &Incident) -> String {
+        format!("{} at {}", self.repair.does, incident.clock.label_at(sample_at(self.at)))
+    }
+}
+
 impl Repairs {
     /// Finds the repairs in the scenario of a saved run.
     pub fn of(incident: &'static Incident, scenario: &Scenario) -> Option<Repairs> {
-        let made = incident.repairs_in(scenario);
-        (!made.is_empty()).then_some(Repairs { made, other_changes: None, past: None })
+        let found = incident.repairs_in(scenario);
+        if found.is_empty() {
+            return None;
+        }
+        let made = found.into_iter().map(|(repair, at)| TimedRepair { repair, at }).collect();
+        Some(Repairs { made, other_changes: None, past: None })
     }
 
     /// Returns the same repairs, for a run with these other changes.
-    pub fn beside(&self, other_changes: Option<String>) -> Repairs {
+    pub fn with_changes(&self, other_changes: Option<String>) -> Repairs {
         Repairs { made: self.made.clone(), other_changes, past: None }
+    }
+
+    /// Adds a repair, in place of any earlier use of it.
+    fn add(&mut self, repair: &'static Repair, at: Instant) {
+        self.made.retain(|made| !std::ptr::eq(made.repair, repair));
+        self.made.push(TimedRepair { repair, at });
     }
 
     /// Returns the last sample before the latest repair.
     pub fn sample(&self) -> usize {
-        self.made.iter().map(|(_, at)| sample_at(*at)).max().unwrap_or(0)
+        self.made.iter().map(|made| sample_at(made.at)).max().unwrap_or(0)
     }
 
     fn list(&self, incident: &Incident) -> String {
-        let each = |(repair, at): &(&Repair, Instant)| {
-            format!("{} at {}", repair.does, incident.clock.label_at(sample_at(*at)))
-        };
-        english::list(&self.made.iter().map(each).collect::<Vec<_>>(), "and")
+        english::list(self.made.iter().map(|made| made.describe(incident)), "and")
     }
 
     /// Names them, and the run's other changes, in a few words.
@@ -63,15 +81,20 @@ impl Repairs {
     /// Compares the whole run with the baseline, and says what to bear in mind.
     pub fn result(&self, run: &IncidentRun) -> String {
         let incident = run.incident;
-        let Some((latest, _)) = self.made.last() else { return String::new() };
-        let Some(figure) = incident.figures.get(&latest.figure) else { return String::new() };
-        let own = run.statistic_text(&figure.is);
-        let real = incident.actual_run().statistic_text(&figure.is);
-        let comparison = if own == real { "as".to_owned() } else { format!("against {real}") };
+        let Some(TimedRepair { repair, .. }) = self.made.last() else { return String::new() };
+        let Some(figure) = incident.figures.get(&repair.figure) else { return String::new() };
+
+        let value = run.statistic_text(&figure.is);
+        let baseline_value = incident.actual_run().statistic_text(&figure.is);
+        let comparison = if value == baseline_value {
+            "as".to_owned()
+        } else {
+            format!("against {baseline_value}")
+        };
         let sentence = format!(
-            "{}: {own}, {comparison} in the baseline, which models the real day. {}",
+            "{}: {value}, {comparison} in the baseline, which models the real day. {}",
             english::capitalised(&figure.label),
-            latest.note
+            repair.note
         );
         sentence.trim_end().to_owned()
     }
@@ -90,18 +113,18 @@ impl Lab {
     pub(super) fn repairable_incident(&self) -> Option<&IncidentPlayer> {
         let player = self.incident.player()?;
         let has_repairs = !player.incident.no_repair.is_empty();
-        let is_free = self.user_controls_time() && !self.is_comparing() && !self.is_stopped();
-        let fits = player.incident.can_measure(self.session.scenario());
-        (has_repairs && is_free && fits).then_some(player)
+        let user_may_act = self.user_controls_time() && !self.is_comparing() && !self.is_stopped();
+        let is_measurable = player.incident.can_measure(self.session.scenario());
+        (has_repairs && user_may_act && is_measurable).then_some(player)
     }
 
     /// Returns whether the key for healing repairs an incident. The user's own faults come first.
     pub(crate) fn heals_by_repair(&self) -> bool {
+        let Some(player) = self.repairable_incident() else { return false };
+        let shows_what_if = !player.compared_what_ifs.is_empty();
         let mut active = self.faults.iter().filter(|(_, status)| *status != FaultStatus::Healed);
-        self.repairable_incident().is_some_and(|player| {
-            !player.compared_what_ifs.is_empty()
-                || active.all(|(fault, _)| fault.origin != Origin::Hand)
-        })
+        let has_user_fault = active.any(|(fault, _)| fault.origin == Origin::Hand);
+        shows_what_if || !has_user_fault
     }
 
     /// Returns what the key for healing would do to the incident, if it is about one.
@@ -110,46 +133,51 @@ impl Lab {
             return None;
         }
         let player = self.incident.player()?;
+
+        // While the story is shown, the present is where its playhead is.
         let mut run = player.known(&self.session);
         let mut now = self.session.clock();
         if !self.incident.is_parked() {
-            now = Instant(self.shown_sample().min(run.current_sample()) as u64 * PERIOD.0);
+            now = time_of_sample(self.shown_sample().min(run.current_sample()));
             run = run.told_up_to(player.playhead.told);
         }
-        let scenario = match &player.compared_what_ifs[..] {
+
+        let shown_scenario = match &player.compared_what_ifs[..] {
             [] => self.session.scenario().clone(),
             what_ifs => player.incident.scenario_with(what_ifs).ok()?,
         };
         let at = now + DELAY;
         let past = run.until(sample_at(now));
-        let found = past.next_repair(&scenario, at);
-        Some(found.map(|(repair, scenario)| Offer { repair, scenario, at, past }))
+        let next_repair = past.next_repair(&shown_scenario, at);
+        Some(next_repair.map(|(repair, scenario)| Offer { repair, scenario, at, past }))
     }
 
     /// Returns this run with a repair, at the same moment and on the same screen.
     pub(crate) fn repaired(&self, offer: Offer) -> Option<Lab> {
-        let earlier = self.incident.player()?;
+        let old_player = self.incident.player()?;
         let Offer { repair, scenario, at, past } = offer;
-        let is_what_if = !earlier.compared_what_ifs.is_empty();
+        let is_what_if = !old_player.compared_what_ifs.is_empty();
         let session = if is_what_if {
-            Session::new(scenario, earlier.incident.seed)
+            Session::new(scenario, old_player.incident.seed)
         } else {
             self.session.repeated_in(scenario, at)
         };
-        let mut repairs = match &earlier.repairs {
-            Some(own) if !is_what_if => own.beside(own.other_changes.clone()),
-            _ => Repairs { made: Vec::new(), other_changes: earlier.settings(), past: None },
+
+        let mut repairs = match &old_player.repairs {
+            Some(earlier) if !is_what_if => earlier.with_changes(earlier.other_changes.clone()),
+            _ => Repairs { made: Vec::new(), other_changes: old_player.settings(), past: None },
         };
-        repairs.made.retain(|(made, _)| !std::ptr::eq(*made, repair));
-        repairs.made.push((repair, at));
+        repairs.add(repair, at);
         repairs.past = Some(past.told_up_to(usize::MAX));
+
         let mut lab = Lab::new(session, self.name.clone());
         lab.restart_as(self);
         lab.aim = self.selection();
-        lab.show_as_incident(earlier.incident);
+        lab.show_as_incident(old_player.incident);
         let player = lab.incident.shown_mut()?;
         player.repairs = Some(repairs);
-        player.opened_on = earlier.opened_on;
+        player.opened_on = old_player.opened_on;
+
         if self.incident.is_parked() {
             lab.incident.swap();
             lab.jump = Some(at);

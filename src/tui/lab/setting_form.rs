@@ -28,15 +28,19 @@ impl<'a> Entry<'a> {
     /// Returns `None` if the text is an ordinary search.
     pub fn read(text: &'a str) -> Option<Entry<'a>> {
         let text = text.trim_start();
-        let unprefixed = text.strip_prefix("set ").or(text.strip_prefix("--set "));
-        let all = unprefixed.or(text.contains('=').then_some(text))?;
-        let last = overrides::settings(all).last()?;
-        let (name, value) = match last.split_once('=') {
-            Some((name, value)) => (name, Some(value.trim())),
-            None => (last, None),
+        let all = match text.strip_prefix("set ").or(text.strip_prefix("--set ")) {
+            Some(after_prefix) => after_prefix,
+            None if text.contains('=') => text,
+            None => return None,
         };
-        let earlier = &all[..all.len() - last.trim_start().len()];
-        Some(Entry { all, earlier, name: name.trim(), value })
+
+        let last_setting = overrides::settings(all).last()?;
+        let (name, value) = match last_setting.split_once('=') {
+            Some((name, value)) => (name, Some(value.trim())),
+            None => (last_setting, None),
+        };
+        let name_start = all.len() - last_setting.trim_start().len();
+        Some(Entry { all, earlier: &all[..name_start], name: name.trim(), value })
     }
 
     pub fn is_too_long(&self) -> bool {
@@ -74,17 +78,18 @@ impl SettingForm {
 
     /// Lists the settings whose names have all the words of `query`, the closest first.
     pub fn matches(&self, query: &str) -> Vec<&Setting> {
-        let all = self.settings.all.iter().filter(|setting| contains_words(&setting.name, query));
-        let (mut starts, others): (Vec<_>, Vec<_>) =
-            all.partition(|setting| setting.name.starts_with(query));
-        starts.extend(others);
-        starts
+        let matching =
+            self.settings.all.iter().filter(|setting| contains_words(&setting.name, query));
+        let (by_prefix, others): (Vec<_>, Vec<_>) =
+            matching.partition(|setting| setting.name.starts_with(query));
+        [by_prefix, others].concat()
     }
 
     /// Checks the entry after a key. Returns the settings that its last name could still become.
     pub fn update(&mut self, entry: &Entry<'_>) -> Vec<&Setting> {
-        self.present = entry.value.and_then(|_| self.settings.find(entry.name));
+        self.present = if entry.value.is_some() { self.settings.find(entry.name) } else { None };
         self.problem = None;
+
         if entry.is_too_long() {
             let expected = format!("at most {ENTRY_MAX} characters");
             self.problem = Some(Wording::new("this is too long", expected));
@@ -94,9 +99,36 @@ impl SettingForm {
             self.problem = self.settings.check(entry.all).err();
             return Vec::new();
         }
-        let mut others = self.matches(entry.name);
-        others.retain(|setting| Some(*setting) != self.present.as_ref());
-        others
+
+        let mut completions = self.matches(entry.name);
+        completions.retain(|setting| Some(*setting) != self.present.as_ref());
+        completions
+    }
+
+    /// Explains an incident's compressed time, with the typed or the present value as the example.
+    fn time_scale_note(&self, entry: &Entry<'_>) -> String {
+        let typed_value = entry.value.filter(|value| !value.is_empty());
+        let value = typed_value.or(self.present.as_ref().map(Setting::shown)).unwrap_or_default();
+        let scale = "Here, one second is one minute of the outage";
+        match outage_time(value) {
+            Some(real_duration) => format!("{scale}, so {value} is {real_duration}."),
+            None => format!("{scale}."),
+        }
+    }
+
+    /// Says what to type next.
+    fn advice(&self, entry: &Entry<'_>) -> &'static str {
+        if !self.is_valid() {
+            return "Correct it, or add another setting after a comma.";
+        }
+        match entry.value {
+            Some("") if self.present.as_ref().is_some_and(Setting::is_target) => {
+                "Type nodes, such as n1 n2, and press Enter."
+            }
+            Some("") => "Type the new value, and press Enter.",
+            Some(_) => "Enter compares the two runs. A comma adds another setting.",
+            None => "Type a setting's name. Tab completes it.",
+        }
     }
 }
 
@@ -115,17 +147,13 @@ pub(crate) fn status<'a>(
             return prose;
         }
     };
+
     if let Some(present) = &form.present {
         let text = format!("{} is now {}.", present.name, present.shown());
         prose.add_paragraph(1, StyleRole::Title, &text);
     }
     if form.is_incident {
-        let value = entry.value.filter(|value| !value.is_empty());
-        let value = value.or(form.present.as_ref().map(Setting::shown)).unwrap_or_default();
-        let example = outage_time(value).map(|real| format!(", so {value} is {real}"));
-        let text =
-            format!("Here, one second is one minute of the outage{}.", example.unwrap_or_default());
-        prose.add_paragraph(2, StyleRole::Text, &text);
+        prose.add_paragraph(2, StyleRole::Text, &form.time_scale_note(entry));
     }
     if let Some(Wording { message, expected, help }) = &form.problem {
         let text = format!("{}; expected {expected}.", english::capitalised(message));
@@ -134,15 +162,6 @@ pub(crate) fn status<'a>(
             prose.add_paragraph(0, StyleRole::Accent, &english::capitalised(help));
         }
     }
-    let advice = match entry.value {
-        _ if !form.is_valid() => "Correct it, or add another setting after a comma.",
-        Some("") if form.present.as_ref().is_some_and(Setting::is_target) => {
-            "Type nodes, such as n1 n2, and press Enter."
-        }
-        Some("") => "Type the new value, and press Enter.",
-        Some(_) => "Enter compares the two runs. A comma adds another setting.",
-        None => "Type a setting's name. Tab completes it.",
-    };
-    prose.add_paragraph(0, StyleRole::Accent, advice);
+    prose.add_paragraph(0, StyleRole::Accent, form.advice(entry));
     prose
 }
