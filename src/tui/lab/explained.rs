@@ -6,7 +6,8 @@ use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
 use crate::lab::trace_queries::excerpt::{Excerpt, is_message};
 use crate::oracles::Finding;
-use crate::sim::{EventId, Instant};
+use crate::oracles::finding_facts::Request;
+use crate::sim::{Address, EventId, Instant};
 use crate::tui::overview::illustration::Diagram;
 
 #[derive(Clone, Debug)]
@@ -48,12 +49,18 @@ pub(crate) struct WhyCursor {
     pub scroll: isize,
 }
 
+/// An excerpt, and the record in it that a sentence points at.
+struct Example<'a> {
+    excerpt: Excerpt<'a>,
+    pointed: EventId,
+}
+
 /// Adds an exhibit's records. Returns the one to point at, or `None` if no message shows what the
 /// sentence says.
-fn add(excerpt: &mut Excerpt<'_>, exhibit: &Exhibit, is_alone: bool) -> Option<EventId> {
+fn add_exhibit(excerpt: &mut Excerpt<'_>, exhibit: &Exhibit, is_alone: bool) -> Option<EventId> {
     match exhibit {
         Exhibit::Event(id, others) => {
-            others.iter().for_each(|id| _ = excerpt.add_event(*id, false));
+            add_events(excerpt, others);
             excerpt.add_event(*id, is_alone)
         }
         Exhibit::Sample(id) => excerpt.add_event(*id, is_alone),
@@ -62,20 +69,9 @@ fn add(excerpt: &mut Excerpt<'_>, exhibit: &Exhibit, is_alone: bool) -> Option<E
             excerpt.add_event(*id, is_alone)
         }
         Exhibit::Trouble { requests, nodes, is_delay, together_since } => {
-            let mut examples = requests.iter().filter_map(|(request, began)| {
-                let mut example = excerpt.clone();
-                Some((example.add_trouble(*request, *began, nodes, *is_delay)?, example))
-            });
-            let whole =
-                examples.clone().find(|it| together_since.is_none() || it.1.shows_losses_of(nodes));
-            let losses = || {
-                let mut example = excerpt.clone();
-                let pointed = example.add_losses((*together_since)?, nodes)?;
-                example.shows_losses_of(nodes).then_some((pointed, example))
-            };
-            let (pointed, example) = whole.or_else(losses).or_else(|| examples.next())?;
-            *excerpt = example;
-            Some(pointed)
+            let example = example_of_trouble(excerpt, requests, nodes, *is_delay, *together_since)?;
+            *excerpt = example.excerpt;
+            Some(example.pointed)
         }
         Exhibit::Losses(since, nodes) => excerpt.add_losses(*since, nodes),
         Exhibit::Onset(id, nodes) if excerpt.involves(*id, nodes) => {
@@ -85,35 +81,93 @@ fn add(excerpt: &mut Excerpt<'_>, exhibit: &Exhibit, is_alone: bool) -> Option<E
     }
 }
 
+/// Adds records without what followed them.
+fn add_events(excerpt: &mut Excerpt<'_>, ids: &[EventId]) {
+    let is_alone = false;
+    for id in ids {
+        excerpt.add_event(*id, is_alone);
+    }
+}
+
+/// Extends a copy of `base` by the first of `requests` that had trouble at `nodes`.
+///
+/// With `together_since`, the example should show losses at all of `nodes`. If no request does, the
+/// nodes' first losses since that record are tried, before settling for the first request.
+fn example_of_trouble<'a>(
+    base: &Excerpt<'a>,
+    requests: &[(Request, Instant)],
+    nodes: &[Address],
+    is_delay: bool,
+    together_since: Option<EventId>,
+) -> Option<Example<'a>> {
+    let mut first_partial = None;
+    for &(request, began) in requests {
+        let mut excerpt = base.clone();
+        let Some(pointed) = excerpt.add_trouble(request, began, nodes, is_delay) else { continue };
+        if together_since.is_none() || excerpt.shows_losses_of(nodes) {
+            return Some(Example { excerpt, pointed });
+        }
+        first_partial.get_or_insert(Example { excerpt, pointed });
+    }
+
+    if let Some(since) = together_since {
+        let mut excerpt = base.clone();
+        let pointed = excerpt.add_losses(since, nodes);
+        if let Some(pointed) = pointed
+            && excerpt.shows_losses_of(nodes)
+        {
+            return Some(Example { excerpt, pointed });
+        }
+    }
+    first_partial
+}
+
+/// Returns whether an exhibit is drawn in the one diagram of a violation.
+fn is_in_shared_diagram(session: &Session, brief: &Brief, exhibit: &Exhibit) -> bool {
+    match exhibit {
+        // The first message that a fault affects is seldom one of the violation's.
+        Exhibit::Onset(id, _) if session.record(*id).is_some_and(is_message) => false,
+        Exhibit::Sample(_) | Exhibit::Losses(..) => false,
+        _ => !brief.witnesses.is_empty(),
+    }
+}
+
+fn separate_diagram(session: &Session, exhibit: &Exhibit, names: &ValueNames) -> Option<Diagram> {
+    let mut excerpt = Excerpt::new(session);
+    let is_alone = true;
+    let pointed = add_exhibit(&mut excerpt, exhibit, is_alone)?;
+    Diagram::new(session, &excerpt.entries(names), pointed)
+}
+
 impl Explained {
     /// A violation has one diagram, into which every sentence points. In an outage, each sentence
     /// has an example of its own.
     pub fn new(session: &Session, finding: Finding, brief: Brief) -> Explained {
-        let exhibits = brief.lines.iter().map(|line| &line.exhibit);
-        let is_shared = |exhibit: &Exhibit| match exhibit {
-            // The first message that a fault affects is seldom one of the violation's.
-            Exhibit::Onset(id, _) if session.record(*id).is_some_and(is_message) => false,
-            Exhibit::Sample(_) | Exhibit::Losses(..) => false,
-            _ => !brief.witnesses.is_empty(),
-        };
         let mut shared = Excerpt::new(session);
-        brief.witnesses.iter().for_each(|id| _ = shared.add_event(*id, false));
+        add_events(&mut shared, &brief.witnesses);
         shared.add_rival_writes(&brief.witnesses);
         shared.add_repeated_write(finding.event);
-        let events: Vec<_> = exhibits
-            .clone()
-            .map(|it| is_shared(it).then(|| add(&mut shared, it, false)).flatten())
-            .collect();
-        let (entries, names) = (shared.entries(&brief.values), ValueNames::of_run(session));
-        let draw = |(exhibit, event): (&Exhibit, Option<EventId>)| {
-            if is_shared(exhibit) {
-                return Diagram::new(session, &entries, event?);
+
+        // The shared diagram can be drawn only once every sentence has added its records.
+        let mut pointed_in_shared = vec![None; brief.lines.len()];
+        for (index, line) in brief.lines.iter().enumerate() {
+            if is_in_shared_diagram(session, &brief, &line.exhibit) {
+                let is_alone = false;
+                pointed_in_shared[index] = add_exhibit(&mut shared, &line.exhibit, is_alone);
             }
-            let mut excerpt = Excerpt::new(session);
-            let event = add(&mut excerpt, exhibit, true)?;
-            Diagram::new(session, &excerpt.entries(&names), event)
-        };
-        let diagrams = exhibits.zip(events).map(draw).collect();
+        }
+        let shared_entries = shared.entries(&brief.values);
+
+        let names = ValueNames::of_run(session);
+        let mut diagrams = Vec::new();
+        for (line, pointed) in brief.lines.iter().zip(pointed_in_shared) {
+            let diagram = if is_in_shared_diagram(session, &brief, &line.exhibit) {
+                pointed.and_then(|pointed| Diagram::new(session, &shared_entries, pointed))
+            } else {
+                separate_diagram(session, &line.exhibit, &names)
+            };
+            diagrams.push(diagram);
+        }
         Explained { finding, brief, diagrams }
     }
 }
@@ -124,7 +178,6 @@ mod tests {
     use crate::causes::Stage;
     use crate::causes::tests::{Case, cases, nodes_in};
     use crate::lab::trace_queries::exchanges::{End, Exchange};
-    use crate::sim::Address;
 
     #[test]
     #[ignore = "slow"]

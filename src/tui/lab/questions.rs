@@ -21,14 +21,21 @@ pub(crate) struct Questions {
     /// The other pages.
     causes: Vec<Question>,
     /// How many of those are about the subject, and not about an earlier fault.
-    current: usize,
-    /// The finding that the headline names, with the stage at its moment.
-    named: Option<(Finding, Still)>,
+    subject_cause_count: usize,
+    headline: Option<HeadlineFinding>,
     /// The service graph as it is now, if its clients still suffer.
     graph: Option<Still>,
-    /// Whether the steps lead from a lie to that finding.
+    /// Whether the steps lead from a lie to the headline's finding.
     follows_lie: bool,
     pub page: usize,
+}
+
+/// The finding that the headline names.
+#[derive(Debug)]
+struct HeadlineFinding {
+    finding: Finding,
+    /// The stage at the finding's moment.
+    stage: Still,
 }
 
 /// An error or failure whose causes a page shows.
@@ -39,6 +46,32 @@ pub(crate) struct Question {
     pub episode: Episode,
 }
 
+impl Question {
+    /// Asks about the whole episode that `asked` is part of.
+    fn about_episode(asked: &Finding, episodes: &[Episode]) -> Question {
+        match episodes.iter().find(|episode| episode.holds(asked)) {
+            Some(episode) => Question { asked: asked.clone(), episode: episode.clone() },
+            None => Question::about_only(asked),
+        }
+    }
+
+    /// Asks about the headline's finding, which stands for its episode's others of the same property.
+    fn about_headline(asked: &Finding, episodes: &[Episode]) -> Question {
+        let mut question = Question::about_only(asked);
+        if let Some(episode) = episodes.iter().find(|episode| episode.holds(asked)) {
+            let members = std::iter::once(&episode.finding).chain(&episode.also);
+            let alike = members.filter(|other| *other != asked && other.property == asked.property);
+            question.episode.also = alike.cloned().collect();
+        }
+        question
+    }
+
+    fn about_only(asked: &Finding) -> Question {
+        let episode = Episode { finding: asked.clone(), also: Vec::new(), faults: [].into() };
+        Question { asked: asked.clone(), episode }
+    }
+}
+
 /// A sentence of the open page.
 pub(crate) struct Sentence<'a> {
     pub link: Link,
@@ -46,6 +79,28 @@ pub(crate) struct Sentence<'a> {
     pub at: Instant,
     pub is_deciding: bool,
     pub evidence: Evidence<'a>,
+}
+
+impl<'a> Sentence<'a> {
+    fn of_entry(entry: &'a Entry) -> Sentence<'a> {
+        Sentence {
+            link: entry.link,
+            text: &entry.text,
+            at: entry.at,
+            is_deciding: false,
+            evidence: Evidence::of_entry(entry),
+        }
+    }
+
+    fn of_line(line: &'a Line, evidence: Evidence<'a>) -> Sentence<'a> {
+        let link = match line.stage {
+            Stage::Fault => Link::Fault,
+            Stage::Error if line.is_reaction => Link::Reaction,
+            Stage::Error => Link::Error,
+            Stage::Failure => Link::Failure,
+        };
+        Sentence { link, text: &line.text, at: line.at, is_deciding: line.is_deciding, evidence }
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -68,66 +123,84 @@ impl<'a> Evidence<'a> {
 impl Questions {
     /// Lists the pages. A finding that the user has `selected` comes before the subject's.
     pub fn about(run: &Assessment<'_>, subject: &Subject, selected: Option<&Finding>) -> Questions {
-        let all = episodes(run.session);
+        let episodes = episodes(run.session);
+        let first_finding = selected
+            .cloned()
+            .or_else(|| subject.question(run))
+            .or_else(|| masked_error(run, subject));
+        let latest_failure =
+            run.last_failure().filter(|finding| finding.at >= run.current.requests.since);
+        let candidates =
+            [first_finding.as_ref(), subject.finding.as_ref(), run.main_finding(), latest_failure];
+
         let mut questions = Questions::default();
-        let first = selected.cloned().or_else(|| subject.question(run));
-        let first = first.or_else(|| masked_error(run, subject));
-        let latest = run.last_failure().filter(|finding| finding.at >= run.current.requests.since);
-        for finding in first.iter().chain(&subject.finding).chain(run.main_finding()).chain(latest)
-        {
+        for finding in candidates.into_iter().flatten() {
             if selected == Some(finding) || !subject.is_earlier(finding) {
-                questions.add(finding, &all, subject.finding.as_ref() == Some(finding));
+                questions.add_subject_page(finding, subject, &episodes);
             }
         }
-        questions.current = questions.causes.len();
-        for episode in
-            all.iter().rev().filter(|episode| episode.finding.grade != Severity::Deviation)
-        {
-            questions.add(&episode.finding, &all, false);
-        }
-        questions.causes.truncate(CAUSES_MAX);
-        questions.named = subject.finding.as_ref().map(|finding| {
-            (finding.clone(), Still::of(run.session, &Moment::of_finding(run.session, finding)))
-        });
-        if run.flow.is_some() && run.failure().is_some_and(|failure| !failure.is_over) {
-            let now = Moment { at: run.now, topic: Topic::Background, event: None };
-            questions.graph = Some(Still::of(run.session, &now));
-        }
-        questions.follows_lie =
-            subject.walkthrough.as_ref().is_some_and(|walkthrough| walkthrough.is_unsafe)
-                && run.fault().is_some_and(AssessedFault::is_byzantine);
+        questions.subject_cause_count = questions.causes.len();
+        questions.add_other_pages(&episodes);
+        questions.choose_pictures(run, subject);
+
         // The causes of a failure may be about another fault than the walkthrough is.
         let is_latent = run.fault().is_some_and(|fault| fault.activated.is_none());
-        let may_stray = is_latent || subject.is_cleared || run.other_fault().is_some();
-        if !subject.steps().is_empty() || first.is_none() || may_stray {
+        let may_blame_other_fault = is_latent || subject.is_cleared || run.other_fault().is_some();
+        if !subject.steps().is_empty() || first_finding.is_none() || may_blame_other_fault {
             let containment = Containment::of(run, subject.steps());
             questions.recap = Recap::of(run, subject, containment.as_ref());
             // Going back to a step selects its record, which may have a finding too.
-            let is_aside = selected.is_some_and(|finding| {
-                subject.steps().iter().all(|step| step.record() != finding.event)
-            });
-            questions.page = usize::from(is_aside);
+            if let Some(selected) = selected
+                && !subject.steps().iter().any(|step| step.record() == selected.event)
+            {
+                questions.page = 1;
+            }
         }
         questions
     }
 
-    /// Adds a page, unless another covers the finding. One that the headline names stands for its episode.
-    fn add(&mut self, asked: &Finding, all: &[Episode], is_named: bool) {
-        if self.causes.iter().any(|known| known.episode.holds(asked)) {
+    fn has_page_for(&self, finding: &Finding) -> bool {
+        self.causes.iter().any(|question| question.episode.holds(finding))
+    }
+
+    fn add_subject_page(&mut self, finding: &Finding, subject: &Subject, episodes: &[Episode]) {
+        if self.has_page_for(finding) {
             return;
         }
-        let mut episode = Episode { finding: asked.clone(), also: Vec::new(), faults: [].into() };
-        if let Some(found) = all.iter().find(|episode| episode.holds(asked)) {
-            if is_named {
-                let members = std::iter::once(&found.finding).chain(&found.also);
-                let alike =
-                    members.filter(|other| *other != asked && other.property == asked.property);
-                episode.also = alike.cloned().collect();
-            } else {
-                episode = found.clone();
+        let question = if subject.finding.as_ref() == Some(finding) {
+            Question::about_headline(finding, episodes)
+        } else {
+            Question::about_episode(finding, episodes)
+        };
+        self.causes.push(question);
+    }
+
+    /// Fills the remaining pages with the run's other failures and violations, newest first.
+    fn add_other_pages(&mut self, episodes: &[Episode]) {
+        for episode in episodes.iter().rev() {
+            let finding = &episode.finding;
+            if finding.grade != Severity::Deviation && !self.has_page_for(finding) {
+                self.causes.push(Question::about_episode(finding, episodes));
             }
         }
-        self.causes.push(Question { asked: asked.clone(), episode });
+        self.causes.truncate(CAUSES_MAX);
+    }
+
+    /// Prepares what `evidence` may show in place of a line's own picture.
+    fn choose_pictures(&mut self, run: &Assessment<'_>, subject: &Subject) {
+        if let Some(finding) = &subject.finding {
+            let stage = Still::of(run.session, &Moment::of_finding(run.session, finding));
+            self.headline = Some(HeadlineFinding { finding: finding.clone(), stage });
+        }
+
+        if run.flow.is_some() && run.failure().is_some_and(|failure| !failure.is_over) {
+            let now = Moment { at: run.now, topic: Topic::Background, event: None };
+            self.graph = Some(Still::of(run.session, &now));
+        }
+
+        let is_unsafe =
+            subject.walkthrough.as_ref().is_some_and(|walkthrough| walkthrough.is_unsafe);
+        self.follows_lie = is_unsafe && run.fault().is_some_and(AssessedFault::is_byzantine);
     }
 
     pub fn count(&self) -> usize {
@@ -142,9 +215,12 @@ impl Questions {
     /// Returns what the open page confirms by reruns. For a recap, that is the failure on it.
     pub fn open_question(&self) -> Option<&Question> {
         let Some(recap) = self.open_recap() else {
-            return self.causes.get(self.page - usize::from(self.recap.is_some()));
+            let recap_pages = usize::from(self.recap.is_some());
+            return self.causes.get(self.page - recap_pages);
         };
-        let stated = self.causes[..self.current].iter().filter(|own| recap.states(&own.asked));
+        let about_subject = &self.causes[..self.subject_cause_count];
+        let stated = about_subject.iter().filter(|question| recap.states(&question.asked));
+        // A mere deviation is chosen only if there is nothing worse.
         stated.min_by_key(|question| question.asked.grade == Severity::Deviation)
     }
 
@@ -155,16 +231,20 @@ impl Questions {
         line: &'a Line,
         diagram: Option<&'a Diagram>,
     ) -> Evidence<'a> {
-        let own = diagram.map_or(Evidence::Chart(&line.exhibit), Evidence::Messages);
-        // The lanes do not show which service has given way.
-        if let (Some(graph), Evidence::Chart(exhibit)) = (&self.graph, own)
+        let default_evidence = diagram.map_or(Evidence::Chart(&line.exhibit), Evidence::Messages);
+
+        // The lanes do not show which service has failed.
+        if let Some(graph) = &self.graph
+            && let Evidence::Chart(exhibit) = default_evidence
             && line.is_deciding
             && !matches!(exhibit, Exhibit::Load | Exhibit::Throughput(..))
         {
             return Evidence::Stage(graph);
         }
-        let Some((_, still)) = self.named.as_ref().filter(|(named, _)| named == finding) else {
-            return own;
+
+        let Some(headline) = self.headline.as_ref().filter(|headline| headline.finding == *finding)
+        else {
+            return default_evidence;
         };
         let is_onset = matches!(line.exhibit, Exhibit::Onset(..));
         // A liar's first message is mostly an ordinary one, whereas the first step has the lie that mattered.
@@ -174,12 +254,13 @@ impl Questions {
         {
             return Evidence::of_entry(&recap.entries[recap.start()]);
         }
+
         // No message shows a wait, such as that of a blocked transaction.
         let is_event = is_onset || matches!(line.exhibit, Exhibit::Event(..));
         if diagram.is_none() && is_event && line.stage != Stage::Fault {
-            return Evidence::Stage(still);
+            return Evidence::Stage(&headline.stage);
         }
-        own
+        default_evidence
     }
 }
 
@@ -204,37 +285,19 @@ impl Lab {
 
     /// Lists the sentences of the open page that can be selected.
     pub(crate) fn sentences(&self) -> Vec<Sentence<'_>> {
+        let questions = &self.why.questions;
+        if let Some(recap) = questions.open_recap() {
+            return recap.entries.iter().map(Sentence::of_entry).collect();
+        }
+
+        let Some(explained) = self.explanation() else { return Vec::new() };
+        if self.is_cause_withheld() {
+            return Vec::new();
+        }
         let mut sentences = Vec::new();
-        if let Some(recap) = self.why.questions.open_recap() {
-            for entry in &recap.entries {
-                sentences.push(Sentence {
-                    link: entry.link,
-                    text: &entry.text,
-                    at: entry.at,
-                    is_deciding: false,
-                    evidence: Evidence::of_entry(entry),
-                });
-            }
-        } else if let Some(explained) = self.explanation()
-            && !self.is_cause_withheld()
-        {
-            for (line, diagram) in explained.brief.lines.iter().zip(&explained.diagrams) {
-                let link = match line.stage {
-                    Stage::Fault => Link::Fault,
-                    Stage::Error if line.is_reaction => Link::Reaction,
-                    Stage::Error => Link::Error,
-                    Stage::Failure => Link::Failure,
-                };
-                let evidence =
-                    self.why.questions.evidence(&explained.finding, line, diagram.as_ref());
-                sentences.push(Sentence {
-                    link,
-                    text: &line.text,
-                    at: line.at,
-                    is_deciding: line.is_deciding,
-                    evidence,
-                });
-            }
+        for (line, diagram) in explained.brief.lines.iter().zip(&explained.diagrams) {
+            let evidence = questions.evidence(&explained.finding, line, diagram.as_ref());
+            sentences.push(Sentence::of_line(line, evidence));
         }
         sentences
     }

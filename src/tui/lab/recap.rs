@@ -1,5 +1,7 @@
 //! The steps of a walkthrough once more, within the chain of fault, error and failure.
 
+use std::borrow::Cow;
+
 use crate::english;
 use crate::lab::assessment::{AssessedFault, Assessment, Failure, FailureKind, properties};
 use crate::lab::text::values::ValueNames;
@@ -52,57 +54,67 @@ impl Recap {
         containment: Option<&Containment>,
     ) -> Option<Recap> {
         let walkthrough = subject.walkthrough.as_ref()?;
-        let verdict = Verdict::of(run, None);
         let id = walkthrough.occasion.fault.id;
         let mut recap = Recap { question: format!("What has {id} done?"), ..Recap::default() };
         recap.add_faults(run, walkthrough);
-        if run.fault()?.activated.is_none() {
+        let is_latent = run.fault()?.activated.is_none();
+        if is_latent {
             recap.add(Link::Error, &format!("none: the run is the same without {id}"), run.now);
             return Some(recap);
         }
+
+        let verdict = Verdict::of(run, None);
         recap.guarantee = verdict.and_then(|verdict| wording::formal(run.session, verdict));
         recap.verdict = verdict.map(wording::verdict);
         recap.add_steps(run.session, walkthrough);
         recap.add_direct_error(run, walkthrough);
         if subject.is_cleared {
-            recap.add(
-                Link::Failure,
-                &format!("none of its own: {}", wording::cleared(id)),
-                run.now,
-            );
+            let text = format!("none of its own: {}", wording::cleared(id));
+            recap.add(Link::Failure, &text, run.now);
             return Some(recap);
         }
+
         // Beside a repair, the harm of a fault that goes on would read as the repair's.
-        if !walkthrough.occasion.is_repair || run.other_fault().is_none() {
+        if !is_repair_beside_other_fault(run, walkthrough) {
             recap.add_harm(run, subject, walkthrough);
         }
-        let has_failed = recap.entries.iter().any(|entry| entry.link == Link::Failure);
         if let Some(containment) = containment {
-            let link = if has_failed { Link::Limit } else { Link::Containment };
-            let text = wording::containment(run.session, containment);
-            recap.add(link, &text, containment.evidence.at());
+            recap.add_containment(run.session, containment);
         }
-        if recap.property.is_none() || subject.finding.is_none() && !walkthrough.is_unsafe {
+
+        let is_about_finding =
+            recap.property.is_some() && (subject.finding.is_some() || walkthrough.is_unsafe);
+        if !is_about_finding {
             let outcome = verdict.map(|verdict| verdict.outcome);
-            if let Some(question) = question(run, walkthrough, outcome, recap.entries.last()?.link)
-            {
+            let last_link = recap.entries.last()?.link;
+            if let Some(question) = better_question(run, walkthrough, outcome, last_link) {
                 recap.question = question;
             }
         }
         Some(recap)
     }
 
+    /// Names the mechanism that has contained the fault or, after a failure, has limited the harm.
+    fn add_containment(&mut self, session: &Session, containment: &Containment) {
+        let has_failed = self.entries.iter().any(|entry| entry.link == Link::Failure);
+        let link = if has_failed { Link::Limit } else { Link::Containment };
+        self.add(link, &wording::containment(session, containment), containment.evidence.at());
+    }
+
     /// Adds the violation and the failure that have come with the fault.
     fn add_harm(&mut self, run: &Assessment<'_>, subject: &Subject, walkthrough: &Walkthrough) {
         // The steps may go on from the headline's violation to a client's failure.
-        let finding = walkthrough.last_violation().or(subject.finding.as_ref());
-        if let Some(finding) = finding.filter(|finding| !subject.is_earlier(finding)) {
+        if let Some(finding) = walkthrough.last_violation().or(subject.finding.as_ref())
+            && !subject.is_earlier(finding)
+        {
             self.add_finding(run.session, walkthrough, finding);
         }
-        let mut failures = run.current.failures.iter();
-        let own = failures
-            .find(|failure| failure.finding().is_none_or(|finding| !subject.is_earlier(finding)));
-        let Some(mut failure) = own.cloned() else { return };
+
+        let is_earlier = |failure: &Failure<'_>| {
+            failure.finding().is_some_and(|finding| subject.is_earlier(finding))
+        };
+        let first_new = run.current.failures.iter().find(|failure| !is_earlier(failure));
+        let Some(mut failure) = first_new.cloned() else { return };
         if let FailureKind::Violation(latest) = failure.kind {
             failure.kind = FailureKind::Violation(subject.in_place_of(latest));
         }
@@ -112,7 +124,7 @@ impl Recap {
     /// Returns whether the page states a finding, so that the result of its reruns belongs there.
     pub fn states(&self, finding: &Finding) -> bool {
         self.property == Some(finding.property)
-            || self.has_outage && Harm::of(finding).is_some_and(Harm::is_outage)
+            || (self.has_outage && Harm::of(finding).is_some_and(Harm::is_outage))
     }
 
     /// Returns the place of the first step, or else of the fault.
@@ -135,13 +147,16 @@ impl Recap {
 
     /// Names the walkthrough's fault, and those that share its page.
     fn add_faults(&mut self, run: &Assessment<'_>, walkthrough: &Walkthrough) {
-        let own = &walkthrough.occasion.fault;
-        if run.session.fault_history(own.id).activated.is_none() {
+        let fault = &walkthrough.occasion.fault;
+        let is_latent = run.session.fault_history(fault.id).activated.is_none();
+        if is_latent {
             let text =
-                fault_descriptions::describe_with_status(run.session, own, FaultStatus::Dormant);
-            return self.add(Link::Fault, &format!("{text} ({})", own.id), own.at);
+                fault_descriptions::describe_with_status(run.session, fault, FaultStatus::Dormant);
+            self.add(Link::Fault, &format!("{text} ({})", fault.id), fault.at);
+            return;
         }
-        let ids = involved(run, walkthrough);
+
+        let ids = involved_faults(run, walkthrough);
         if let Some((at, text)) = fault_descriptions::sequence(run.session, &ids, run.now) {
             self.add(Link::Fault, &text, at);
         }
@@ -149,78 +164,66 @@ impl Recap {
 
     /// Completes the chain if the steps go from the fault straight to the reaction or the failure.
     fn add_direct_error(&mut self, run: &Assessment<'_>, walkthrough: &Walkthrough) {
-        let opening = self
-            .entries
-            .iter()
-            .take_while(|entry| matches!(entry.link, Link::Fault | Link::Routine));
-        let place = opening.count();
-        if self.entries.get(place).is_some_and(|entry| entry.link == Link::Error) {
+        let is_opening = |entry: &Entry| matches!(entry.link, Link::Fault | Link::Routine);
+        let error_index = self.entries.iter().take_while(|entry| is_opening(entry)).count();
+        if self.entries.get(error_index).is_some_and(|entry| entry.link == Link::Error) {
             return;
         }
-        // A crashed leader is missed as a leader, and not as one node of several.
-        let has_election = walkthrough.events.iter().any(|step| step.topic == Topic::Election);
-        let mut errors = run.current.errors.iter();
-        let leaderless = errors
-            .find(|error| has_election && error.finding().is_some_and(properties::is_no_leader));
-        let Some(error) = leaderless.cloned().or_else(|| run.direct_error()) else { return };
-        let error = assessment_text::error(run, &error);
-        let mut text = error.title;
-        // Beside another fault, an error of the same name may go on.
-        if let Some(detail) = error.details.first()
-            && run.other_fault().is_none()
-        {
-            text = format!("{text} ({detail})");
-        }
+
+        let Some(text) = describe_direct_error(run, walkthrough) else { return };
         let at = run.fault().map_or(run.now, AssessedFault::began);
-        self.entries.insert(
-            place,
-            Entry { link: Link::Error, text: english::sentence(&text), at, illustration: None },
-        );
+        let entry =
+            Entry { link: Link::Error, text: english::sentence(&text), at, illustration: None };
+        self.entries.insert(error_index, entry);
     }
 
     fn add_steps(&mut self, present: &Session, walkthrough: &Walkthrough) {
         for (number, step) in (1..).zip(&walkthrough.events) {
             // A long run forgets its oldest records, and a rewind brings them back.
-            let mut rewound = None;
+            let mut session = Cow::Borrowed(present);
             if present.record(step.record()).is_none() {
-                let end = Instant(step.at.0 + ARRIVAL_HOPS * present.hop().0);
-                rewound.insert(present.clone()).seek(Seek::Time(end));
+                let after_arrivals = Instant(step.at.0 + ARRIVAL_HOPS * present.hop().0);
+                session.to_mut().seek(Seek::Time(after_arrivals));
             }
-            let session = rewound.as_ref().unwrap_or(present);
+
+            let sentence = english::sentence(&wording::sentence(&session, step));
             self.entries.push(Entry {
                 link: walkthrough.link(&step.fact),
-                text: format!("{number}. {}", english::sentence(&wording::sentence(session, step))),
+                text: format!("{number}. {sentence}"),
                 at: step.at,
-                illustration: Some(Illustration::of_step(session, step)),
+                illustration: Some(Illustration::of_step(&session, step)),
             });
         }
     }
 
     /// Asks about the headline's finding, and adds what the steps leave unsaid about it.
     fn add_finding(&mut self, session: &Session, walkthrough: &Walkthrough, finding: &Finding) {
+        let steps = &walkthrough.events;
+        let phrases = statements::of(session, finding, &ValueNames::of_run(session));
         self.property = Some(finding.property);
-        let said = statements::of(session, finding, &ValueNames::of_run(session));
+
         // A participant's finding is about its oldest transaction, which may be another.
-        let is_blocked =
-            walkthrough.events.iter().any(|step| matches!(step.fact, Fact::KeepLocks { .. }));
-        self.question =
-            if is_blocked { "Why are the participants blocked?".to_owned() } else { said.question };
-        if walkthrough.events.iter().any(|step| states_finding(&step.fact)) {
+        let is_blocked = steps.iter().any(|step| matches!(step.fact, Fact::KeepLocks { .. }));
+        self.question = if is_blocked {
+            "Why are the participants blocked?".to_owned()
+        } else {
+            phrases.question
+        };
+        if steps.iter().any(|step| states_finding(&step.fact)) {
             return;
         }
+
         // Unless the steps lead to it, it would read as their result.
-        let is_apart = !walkthrough.is_unsafe
-            && walkthrough.events.last().is_some_and(|last| {
-                last.at < finding.at && walkthrough.link(&last.fact) != Link::Error
-            });
-        let mut text = english::sentence(&if is_apart {
-            format!("later, {}", said.statement)
+        let statement = if is_later_than_steps(finding, walkthrough) {
+            format!("later, {}", phrases.statement)
         } else {
-            said.statement
-        });
-        if let Some((_, sequel)) = said.sequel {
+            phrases.statement
+        };
+        let mut text = english::sentence(&statement);
+        if let Some((_, sequel)) = phrases.sequel {
             text = format!("{text} {}", english::sentence(&sequel));
         }
+
         let moment = Moment::of_finding(session, finding);
         self.entries.push(Entry {
             link: if finding.grade == Severity::Failure { Link::Failure } else { Link::Error },
@@ -231,32 +234,78 @@ impl Recap {
     }
 
     fn add_failure(&mut self, run: &Assessment<'_>, failure: &Failure<'_>) {
-        match failure.finding() {
-            Some(finding) => _ = self.property.get_or_insert(finding.property),
-            None => self.has_outage = true,
+        let requests = &run.current.requests;
+        let at = if let Some(finding) = failure.finding() {
+            self.property.get_or_insert(finding.property);
+            finding.at
+        } else {
+            self.has_outage = true;
+            requests.last_bad.as_ref().map_or(run.now, |request| request.at)
+        };
+
+        let description = assessment_text::failure(run, failure, requests);
+        let mut text = description.name;
+        if failure.is_over {
+            text = format!("{text}, {}", assessment_text::OVER);
         }
-        let text = assessment_text::failure(run, failure, &run.current.requests);
-        let size = text.details.first().map(|size| format!(": {size}")).unwrap_or_default();
-        let state =
-            if failure.is_over { format!(", {}", assessment_text::OVER) } else { String::new() };
-        let last_bad = run.current.requests.last_bad.as_ref().map(|request| request.at);
-        let at = failure.finding().map(|finding| finding.at).or(last_bad).unwrap_or(run.now);
-        self.add(Link::Failure, &format!("{}{state}{size}", text.name), at);
+        if let Some(size) = description.details.first() {
+            text = format!("{text}: {size}");
+        }
+        self.add(Link::Failure, &text, at);
     }
 }
 
 /// Lists the walkthrough's fault and those that have acted beside it. A repair has only its
 /// own as long as another goes on, because its page then leaves the harm out.
-fn involved(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Vec<FaultId> {
-    let own = &walkthrough.occasion.fault;
-    let is_alone = walkthrough.occasion.is_repair && run.other_fault().is_some();
-    let others = run.faults.iter().rev().filter(|fault| {
-        let is_concurrent = fault.healed.is_none_or(|healed| healed > own.at);
-        fault.fault.id != own.id && is_concurrent && fault.activated.is_some() && !is_alone
+fn involved_faults(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Vec<FaultId> {
+    let fault = &walkthrough.occasion.fault;
+    if is_repair_beside_other_fault(run, walkthrough) {
+        return vec![fault.id];
+    }
+
+    let is_concurrent = |other: &AssessedFault| other.healed.is_none_or(|healed| healed > fault.at);
+    let others = run.faults.iter().rev().filter(|other| {
+        other.fault.id != fault.id && other.activated.is_some() && is_concurrent(other)
     });
-    let mut ids: Vec<FaultId> = others.take(FAULTS_MAX - 1).map(|fault| fault.fault.id).collect();
-    ids.push(own.id);
+    let mut ids: Vec<FaultId> = others.take(FAULTS_MAX - 1).map(|other| other.fault.id).collect();
+    ids.push(fault.id);
     ids
+}
+
+fn is_repair_beside_other_fault(run: &Assessment<'_>, walkthrough: &Walkthrough) -> bool {
+    walkthrough.occasion.is_repair && run.other_fault().is_some()
+}
+
+/// Names the error that the fault has caused at once.
+fn describe_direct_error(run: &Assessment<'_>, walkthrough: &Walkthrough) -> Option<String> {
+    // After an election, the error is that there was no leader, and not that one node was down.
+    let has_election = walkthrough.events.iter().any(|step| step.topic == Topic::Election);
+    let no_leader = run
+        .current
+        .errors
+        .iter()
+        .find(|error| error.finding().is_some_and(properties::is_no_leader));
+    let error = match no_leader {
+        Some(no_leader) if has_election => no_leader.clone(),
+        _ => run.direct_error()?,
+    };
+
+    let description = assessment_text::error(run, &error);
+    // Beside another fault, an error of the same name may go on, so its detail is left out.
+    match description.details.first() {
+        Some(detail) if run.other_fault().is_none() => {
+            Some(format!("{} ({detail})", description.title))
+        }
+        _ => Some(description.title),
+    }
+}
+
+/// Returns whether a finding comes after steps that do not lead to it.
+fn is_later_than_steps(finding: &Finding, walkthrough: &Walkthrough) -> bool {
+    let Some(last_step) = walkthrough.events.last() else { return false };
+    let leads_to_finding =
+        walkthrough.is_unsafe || walkthrough.link(&last_step.fact) == Link::Error;
+    last_step.at < finding.at && !leads_to_finding
 }
 
 /// Returns whether a step says by itself what has gone wrong.
@@ -275,27 +324,36 @@ const fn states_finding(fact: &Fact) -> bool {
     )
 }
 
-/// Returns a better question than what the fault has done, if the `last` line answers one.
-fn question(
+/// Returns a better question than what the fault has done, if the last entry answers one.
+fn better_question(
     run: &Assessment<'_>,
     walkthrough: &Walkthrough,
     outcome: Option<Outcome<'_>>,
-    last: Link,
+    last_link: Link,
 ) -> Option<String> {
     let fault = walkthrough.occasion.fault.id;
-    Some(match (last, outcome) {
-        _ if walkthrough.occasion.is_repair && involved(run, walkthrough).len() > 1 => {
+    if walkthrough.occasion.is_repair {
+        return Some(if involved_faults(run, walkthrough).len() > 1 {
             "What have the faults done, and what has healing done?".to_owned()
-        }
-        _ if walkthrough.occasion.is_repair => {
+        } else {
             format!("What has {fault} done, and what has healing done?")
-        }
-        (Link::Limit, _) => format!("What has {fault} done, and what limited the harm?"),
-        (Link::Containment, _) => format!("How was {fault} contained?"),
-        // The answer to these may be the other fault.
-        _ if run.other_fault().is_some() => return None,
-        (_, Some(Outcome::Stopped)) => "Why have writes stopped?".to_owned(),
-        (_, Some(Outcome::Detected)) => format!("How was {fault} detected?"),
-        _ => return None,
-    })
+        });
+    }
+
+    if last_link == Link::Limit {
+        return Some(format!("What has {fault} done, and what limited the harm?"));
+    }
+    if last_link == Link::Containment {
+        return Some(format!("How was {fault} contained?"));
+    }
+
+    // The answer to the remaining questions may be the other fault.
+    if run.other_fault().is_some() {
+        return None;
+    }
+    match outcome? {
+        Outcome::Stopped => Some("Why have writes stopped?".to_owned()),
+        Outcome::Detected => Some(format!("How was {fault} detected?")),
+        _ => None,
+    }
 }

@@ -7,7 +7,7 @@ use crate::causes::{Chain, FailureProbability, Progress, Remedies};
 #[doc(hidden)]
 pub use crate::compat::types::tui_lab_remedy_search::*;
 use crate::english;
-use crate::lab::{Change, Session};
+use crate::lab::{Change, Scenario, Session};
 use crate::oracles::{Finding, Severity};
 use crate::sim::Instant;
 
@@ -47,8 +47,10 @@ impl RemedySearch {
     /// Starts searching for a fix to the failure that `chain` explains. Returns `None` if `chain`
     /// is about a tolerated error, or identifies no fault.
     pub fn begin(session: &Session, chain: &Chain) -> Option<RemedySearch> {
-        let fails = chain.finding.grade != Severity::Deviation && !chain.faults.is_empty();
-        fails.then(|| RemedySearch {
+        if chain.finding.grade == Severity::Deviation || chain.faults.is_empty() {
+            return None;
+        }
+        Some(RemedySearch {
             finding: chain.finding.clone(),
             dormant: Vec::new(),
             said: Vec::new(),
@@ -91,55 +93,51 @@ impl RemedySearch {
 
     /// Simulates about `events_max` more events. Returns whether the search is complete.
     pub fn work(&mut self, session: &Session, chains: &[Chain], events_max: u64) -> bool {
-        let was_known = self.is_known();
-        if !was_known && !self.fix_candidates.work(events_max).is_complete() {
-            return false;
+        if !self.is_known() {
+            let progress = self.fix_candidates.work(events_max);
+            if !progress.is_complete() {
+                return false;
+            }
         }
-        // Find the explanation (causal chain) of `self.finding`. A chain can explain several
-        // failures, so check its `failures` as well as its main `finding`.
-        let covers_failure = |chain: &&Chain| {
-            std::iter::once(&chain.finding).chain(&chain.failures).any(|f| f.same(&self.finding))
-        };
-        let Some(chain) = chains.iter().find(covers_failure) else {
+
+        let Some(chain) = chains.iter().find(|chain| explains(chain, &self.finding)) else {
+            // Without an explanation there is nothing to estimate, so mark the estimate as done.
             self.odds.get_or_insert_default();
             return true;
         };
         if self.probability.is_none() {
-            let tried = self.fix_candidates.of(chain);
-            let describe = |fix: Fix| {
-                let setting = fix.arguments(self.fix_candidates.scenario());
-                let setting = setting.map_or_else(String::new, |it| format!(" ({it})"));
-                let change = match &fix.change {
-                    Change::Switch { .. } | Change::Majorities => {
-                        format!("{}{setting}", fix.change)
-                    }
-                    _ => fix
-                        .arguments(self.fix_candidates.scenario())
-                        .unwrap_or_else(|| fix.change.to_string()),
-                };
-                english::sentence(&format!("{}: {change}: {}", fix.label(), fix.describe_effect()))
-            };
-            self.said = self.fix_candidates.fixes(chain).into_iter().map(describe).collect();
-            let unconfirmed = self.fix_candidates.unconfirmed(chain);
-            if let Some(change) = unconfirmed.first().filter(|_| self.said.is_empty()) {
-                self.said.push(format!(
-                    "Fix: {change} prevents it in a rerun with the same seed. Few other seeds \
-                     have the violation."
-                ));
-            }
-            self.dormant = self.fix_candidates.dormant(chain, &tried);
-            let search =
-                tried.iter().find(|remedy| remedy.is_apt && remedy.outcome <= Outcome::Less);
-            self.is_partial = search.is_some_and(|remedy| remedy.outcome == Outcome::Less);
-            self.best = search.map(|remedy| remedy.change.clone());
+            self.record_fixes(chain);
         }
-        let decided =
+
+        let probability =
             self.probability.get_or_insert_with(|| FailureProbability::new(session, chain));
-        if !decided.work(events_max).is_complete() {
+        if !probability.work(events_max).is_complete() {
             return false;
         }
-        self.odds = Some((decided.tell(session, chain), decided.moment()));
+        self.odds = Some((probability.tell(session, chain), probability.moment()));
         true
+    }
+
+    /// Describes the results of the finished reruns, and chooses the best change.
+    fn record_fixes(&mut self, chain: &Chain) {
+        let candidates = &self.fix_candidates;
+        let remedies = candidates.of(chain);
+
+        let fixes = candidates.fixes(chain);
+        self.said = fixes.iter().map(|fix| describe_fix(fix, candidates.scenario())).collect();
+        if fixes.is_empty()
+            && let Some(change) = candidates.unconfirmed(chain).first()
+        {
+            self.said.push(format!(
+                "Fix: {change} prevents it in a rerun with the same seed. Few other seeds \
+                 have the violation."
+            ));
+        }
+        self.dormant = candidates.dormant(chain, &remedies);
+
+        let best = remedies.iter().find(|remedy| remedy.is_apt && remedy.outcome <= Outcome::Less);
+        self.is_partial = best.is_some_and(|remedy| remedy.outcome == Outcome::Less);
+        self.best = best.map(|remedy| remedy.change.clone());
     }
 
     /// Opens a new run of the same scenario with the most effective change applied.
@@ -147,4 +145,20 @@ impl RemedySearch {
         let best = self.best.as_ref()?;
         Some((self.fix_candidates.open(best)?, best))
     }
+}
+
+/// Returns whether `chain` explains `finding`. A chain can explain several failures besides its main
+/// finding.
+fn explains(chain: &Chain, finding: &Finding) -> bool {
+    chain.finding.same(finding) || chain.failures.iter().any(|failure| failure.same(finding))
+}
+
+fn describe_fix(fix: &Fix, scenario: &Scenario) -> String {
+    let has_name = matches!(fix.change, Change::Switch { .. } | Change::Majorities);
+    let change = match fix.arguments(scenario) {
+        Some(arguments) if has_name => format!("{} ({arguments})", fix.change),
+        Some(arguments) => arguments,
+        None => fix.change.to_string(),
+    };
+    english::sentence(&format!("{}: {change}: {}", fix.label(), fix.describe_effect()))
 }
