@@ -26,16 +26,49 @@ pub(in crate::tui) struct ManualState {
     /// Whether the clock has just been started for a user who left a slide. In earlier releases
     /// they did that themselves, with the key that would now stop it.
     pub(super) was_just_started: bool,
-    pub(super) history: Vec<Before>,
+    pub(super) history: Vec<UndoPoint>,
+    /// The wall-clock time that playback has yet to spend on messages.
     played_us: u64,
 }
 
-/// How things stood before one of the user's actions.
+impl ManualState {
+    const fn reset_diagram(&mut self) {
+        self.scroll = 0;
+        self.is_single_step = false;
+    }
+}
+
+/// The state before one of the user's actions.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Before {
+pub(super) struct UndoPoint {
     moves: u64,
     selected: Option<usize>,
     next_record: EventId,
+}
+
+/// Returns whether a script's nodes are still starting. No line causes what they do then, and it
+/// would take up the first key press.
+fn is_starting(director: &Director) -> bool {
+    let Some(next_line) = director.cues.front() else { return false };
+    matches!(next_line.sentence, Sentence::Start { .. }) || !director.is_quiet()
+}
+
+/// Returns whether the clock is stopped and work is pending, but no message is next.
+fn is_writing_to_disk(director: &Director) -> bool {
+    matches!(director.clock, Clock::StoppedSince(_))
+        && !director.is_quiet()
+        && director.next_arrival().is_none()
+}
+
+/// Returns whether a script has begun any line other than those that start its nodes.
+fn is_past_setup(director: &Director) -> bool {
+    director.begun.iter().any(|(cue, _)| !matches!(cue.sentence, Sentence::Start { .. }))
+}
+
+/// Returns the first record of the latest line that is an action, and not a rule.
+fn start_of_current_line(director: &Director) -> Option<EventId> {
+    let (_, first_record) = director.begun.iter().rfind(|(cue, _)| !cue.sentence.is_rule())?;
+    Some(*first_record)
 }
 
 impl Lab {
@@ -46,18 +79,21 @@ impl Lab {
 
     /// Returns whether the main key plays the script, and does not deliver a message.
     pub(in crate::tui) fn follows_script(&self) -> bool {
-        self.manual.selected.is_none()
-            && (self.has_next_line() || self.session.director().is_some_and(|it| !it.is_manual))
+        if self.manual.selected.is_some() {
+            return false;
+        }
+        self.has_next_line() || self.session.director().is_some_and(|director| !director.is_manual)
     }
 
     /// Returns whether a script is in control, and has lines left.
     pub(in crate::tui) fn has_next_line(&self) -> bool {
-        let is_timed = |at| self.session.scenario().script().any(|line| line.at.0 == at);
-        self.session.director().is_some_and(|it| !it.cues.is_empty())
-            || self
-                .session
-                .next_input()
-                .is_some_and(|it| Cue::of(&it.input).is_some() && is_timed(it.at.0))
+        if self.session.director().is_some_and(|director| !director.cues.is_empty()) {
+            return true;
+        }
+        // A sentence of the user's is a cue too, but the script has no line at its time.
+        let Some(next) = self.session.next_input() else { return false };
+        Cue::of(&next.input).is_some()
+            && self.session.scenario().script().any(|line| line.at.0 == next.at.0)
     }
 
     pub(in crate::tui) fn is_quiet(&self) -> bool {
@@ -66,50 +102,65 @@ impl Lab {
 
     /// Pauses a new run of a script before its first action.
     pub(in crate::tui) fn cue_script(&mut self) {
-        if self.session.position().moves > 0
-            || !self.session.scenario().is_scripted()
-            || !self.user_controls_time()
-        {
+        let has_started = self.session.position().moves > 0;
+        if has_started || !self.session.scenario().is_scripted() || !self.user_controls_time() {
             return;
         }
         self.session.advance_to(self.session.clock(), u64::MAX);
-        let is_setup = |it: &Director| {
-            matches!(it.cues.front(), Some(Cue { sentence: Sentence::Start { .. }, .. }))
-        };
-        // What the nodes do as they start is no line's doing, and would take up the first key press.
-        let is_starting = |it: &Director| !it.cues.is_empty() && (is_setup(it) || !it.is_quiet());
-        while self.session.director().is_some_and(is_starting) && self.session.step() {}
+        self.step_while_director(is_starting);
         self.running = false;
         self.refresh();
+    }
+
+    /// Steps the run for as long as it has a director that meets `condition`, and can move.
+    fn step_while_director(&mut self, condition: fn(&Director) -> bool) {
+        while self.session.director().is_some_and(condition) {
+            if !self.session.step() {
+                break;
+            }
+        }
     }
 
     /// Returns the selected node or client.
     pub(in crate::tui) fn selected_member(&self) -> Address {
         match self.selection() {
-            Selection::Member(who) => who,
+            Selection::Member(member) => member,
             _ => self.aimed().unwrap_or(Address::Node(1)),
         }
     }
 
     /// Returns the selected message with its index, and the pattern that names it.
     pub(in crate::tui) fn selected_message(&self) -> Option<(usize, Waiting, Pattern)> {
-        let (all, next) = (self.session.waiting(), self.session.director()?.next_arrival());
-        let index =
-            self.manual.selected.or_else(|| all.iter().position(|it| Some(it.sent) == next));
-        let index = index.unwrap_or(0).min(all.len().checked_sub(1)?);
-        let Waiting { from, to, detail, .. } = all[index];
+        let waiting = self.session.waiting();
+        let next_arrival = self.session.director()?.next_arrival();
+        let last_index = waiting.len().checked_sub(1)?;
+        let index = match self.manual.selected {
+            Some(selected) => selected.min(last_index),
+            None => {
+                waiting.iter().position(|message| Some(message.sent) == next_arrival).unwrap_or(0)
+            }
+        };
+        Some((index, waiting[index], self.pattern_naming(&waiting, index)))
+    }
+
+    /// Returns the pattern that matches only the waiting message at `index`.
+    fn pattern_naming(&self, waiting: &[Waiting], index: usize) -> Pattern {
+        let Waiting { from, to, detail, .. } = waiting[index];
         let naming = self.session.naming();
-        let shown = Some(message_label::name(&detail)).filter(|it| naming.means(it, &detail));
-        let name = shown.unwrap_or(detail.kind.name).to_owned();
-        let pattern = Pattern { rank: None, name, from: Some(from), to: Some(to) };
-        let is_alike = |it: &&Waiting| pattern.matches((it.from, it.to, &it.detail), naming);
-        let rank = all[..=index].iter().filter(is_alike).count();
-        Some((index, all[index], Pattern { rank: Some(rank as u32), ..pattern }))
+        let label = message_label::name(&detail);
+        let name = if naming.means(label, &detail) { label } else { detail.kind.name };
+        let pattern = Pattern { rank: None, name: name.to_owned(), from: Some(from), to: Some(to) };
+
+        let rank = waiting[..=index]
+            .iter()
+            .filter(|message| pattern.matches((message.from, message.to, &message.detail), naming))
+            .count();
+        Pattern { rank: Some(rank as u32), ..pattern }
     }
 
     pub(in crate::tui) fn read_sentence(&self, text: &str) -> Result<Sentence, String> {
-        self.session.try_sentence(text).map_err(|it| {
-            format!("{}; expected {}.", english::capitalised(&it.message), it.expected)
+        self.session.try_sentence(text).map_err(|error| {
+            format!("{}; expected {}.", english::capitalised(&error.message), error.expected)
         })
     }
 
@@ -120,10 +171,13 @@ impl Lab {
             self.apply(RunCommand::say(&Sentence::Stop));
         }
         self.apply(RunCommand::say(&sentence));
+
         self.running = matches!(sentence, Sentence::Wait(_) | Sentence::Resume);
-        (self.event, self.jump) = (None, None);
+        self.event = None;
+        self.jump = None;
         if sentence != Sentence::Resume {
-            (self.details, self.other) = (false, None);
+            self.details = false;
+            self.other = None;
         }
         self.finish_step();
         Ok(())
@@ -132,10 +186,10 @@ impl Lab {
     /// Carries out a rule and the action that triggers it, which `undo` takes back together.
     pub(in crate::tui) fn say_both(&mut self, rule: &str, action: &str) -> Result<(), String> {
         self.say(rule)?;
-        let actions = self.manual.history.len();
-        let said = self.say(action);
-        self.manual.history.truncate(actions);
-        said
+        let undo_points = self.manual.history.len();
+        let result = self.say(action);
+        self.manual.history.truncate(undo_points);
+        result
     }
 
     /// Makes the current position one that `undo` returns to, and discards what was undone.
@@ -143,99 +197,123 @@ impl Lab {
         let saved = self.saved_commands();
         self.session.forget_undone();
         self.keep_only_shared(&saved);
-        let next = self.session.next_record();
-        self.chains.retain(|chain| chain.finding.event < next);
+        let next_record = self.session.next_record();
+        self.chains.retain(|chain| chain.finding.event < next_record);
         self.mark_action();
     }
 
     pub(super) fn mark_action(&mut self) {
-        let (moves, next_record) = (self.session.position().moves, self.session.next_record());
-        self.manual.history.push(Before { moves, selected: self.manual.selected, next_record });
-        (self.manual.scroll, self.manual.is_single_step) = (0, false);
+        self.manual.history.push(UndoPoint {
+            moves: self.session.position().moves,
+            selected: self.manual.selected,
+            next_record: self.session.next_record(),
+        });
+        self.manual.reset_diagram();
     }
 
     /// Returns the first record of the user's latest action, or else of the script's current line.
     pub(in crate::tui) fn action_start(&self) -> EventId {
-        let (moves, next) = (self.session.position().moves, self.session.next_record());
-        let own = self.manual.history.iter().rfind(|it| it.moves < moves).map(|it| it.next_record);
-        let begun = self.session.director().into_iter().flat_map(|it| &it.begun);
-        let line = begun.rev().find(|(cue, _)| !cue.sentence.is_rule()).map(|(_, first)| *first);
-        own.max(line).unwrap_or(next)
+        let moves = self.session.position().moves;
+        let before_action = self.manual.history.iter().rfind(|point| point.moves < moves);
+        let action_start = before_action.map(|point| point.next_record);
+        let line_start = self.session.director().and_then(start_of_current_line);
+        action_start.max(line_start).unwrap_or(self.session.next_record())
     }
 
+    /// Takes back the user's latest action, or else the latest command or move of a script. Returns
+    /// whether the run has moved.
     pub(in crate::tui) fn undo(&mut self) -> bool {
-        let here = self.session.position();
-        self.manual.history.retain(|it| it.moves < here.moves);
-        let has_begun = self.session.director().is_some_and(|it| {
-            it.begun.iter().any(|(cue, _)| !matches!(cue.sentence, Sentence::Start { .. }))
-        });
-        let before = self.manual.history.pop().map(|it| (it.moves, it.selected));
-        (self.manual.scroll, self.manual.is_single_step) = (0, false);
+        let position = self.session.position();
+        self.manual.history.retain(|point| point.moves < position.moves);
+        self.manual.reset_diagram();
+
+        if let Some(point) = self.manual.history.pop() {
+            self.manual.selected = point.selected;
+            return self.seek(Seek::Moves(point.moves));
+        }
+        self.manual.selected = None;
+
         // A slide's lines are commands from before the lab was opened, and so are not in the history.
-        let mut commands = self.session.commands().iter().filter(|(at, _)| *at <= here.at);
-        if before.is_none()
-            && let Some((at, command)) = commands.next_back()
+        let latest_command = self.session.commands().iter().rfind(|(at, _)| *at <= position.at);
+        if let Some((at, command)) = latest_command
             && *command != RunCommand::say(&Sentence::Stop)
         {
-            let before = Instant(at.0 - 1);
-            self.manual.selected = None;
-            return self.seek(Seek::Time(before));
+            let before_command = Instant(at.0 - 1);
+            return self.seek(Seek::Time(before_command));
         }
-        let before = before.or(has_begun.then(|| (here.moves - 1, None)));
-        self.manual.selected = before.and_then(|(_, selected)| selected);
-        before.is_some_and(|(moves, _)| self.seek(Seek::Moves(moves)))
+
+        if self.session.director().is_some_and(is_past_setup) {
+            return self.seek(Seek::Moves(position.moves - 1));
+        }
+        false
     }
 
     /// Delivers the next message, or begins the next line. Returns `false` if there is neither.
     pub(in crate::tui) fn step_message(&mut self) -> bool {
-        let moved = (!self.is_quiet() || self.has_next_line()) && self.session.step();
+        let has_next = !self.is_quiet() || self.has_next_line();
+        let has_moved = if has_next { self.session.step() } else { false };
         self.finish_step();
-        moved
+        has_moved
     }
 
     /// Completes the disk writes that come before the next message.
     fn finish_step(&mut self) {
-        let is_busy = |it: &Director| {
-            matches!(it.clock, Clock::StoppedSince(_))
-                && !it.is_quiet()
-                && it.next_arrival().is_none()
-        };
-        while self.session.director().is_some_and(is_busy) && self.session.step() {}
+        self.step_while_director(is_writing_to_disk);
         self.manual.selected = None;
     }
 
     /// Plays until nothing is in flight, so that thinking time is never simulated.
     pub(super) fn play_messages(&mut self, real_us: u64) {
         self.pacing.last_injection = None;
-        if let Some(Clock::RunningUntil(end)) = self.session.director().map(|it| it.clock) {
+        if let Some(director) = self.session.director()
+            && let Clock::RunningUntil(end) = director.clock
+        {
             self.session.advance_to(end, STEPS_PER_SLICE);
         } else {
-            let pace = ROUND_US / self.scene.flights.len().clamp(2, 500) as u64;
-            self.manual.played_us += real_us.min(ROUND_US);
-            while self.manual.played_us >= pace && self.is_stopped() && !self.is_quiet() {
-                self.manual.played_us -= pace;
-                self.step_message();
-            }
+            self.deliver_due_messages(real_us);
         }
+
         // A comparison has no keys for single messages, so it plays on.
         if self.is_quiet() && self.is_comparing() {
             self.play_on();
         } else if self.is_quiet() || self.is_over() {
-            (self.running, self.manual.played_us) = (false, 0);
+            self.running = false;
+            self.manual.played_us = 0;
         }
         self.refresh();
     }
 
+    /// Delivers one tick's share of the messages in flight, so that they all take `ROUND_US`.
+    fn deliver_due_messages(&mut self, real_us: u64) {
+        let messages_per_round = self.scene.flights.len().clamp(2, 500) as u64;
+        let message_us = ROUND_US / messages_per_round;
+        self.manual.played_us += real_us.min(ROUND_US);
+        while self.manual.played_us >= message_us && self.is_stopped() && !self.is_quiet() {
+            self.manual.played_us -= message_us;
+            self.step_message();
+        }
+    }
+
     /// Begins the next line of the script, or else starts the clock.
     pub(super) fn play_on(&mut self) {
-        self.running = self.step_message() || self.resume().is_ok();
+        if self.step_message() {
+            self.running = true;
+        } else {
+            self.running = self.resume().is_ok();
+        }
     }
 
     /// Leaves manual mode. If the user has only stopped the clock, the run is as it was before.
     pub(in crate::tui) fn leave_manual(&mut self) {
         let stop = RunCommand::say(&Sentence::Stop);
-        if self.session.commands().last().is_some_and(|it| it.1 == stop) {
-            while self.is_stopped() && self.undo() {}
+        let has_only_stopped =
+            self.session.commands().last().is_some_and(|(_, command)| *command == stop);
+        if has_only_stopped {
+            while self.is_stopped() {
+                if !self.undo() {
+                    break;
+                }
+            }
             self.begin_action();
         }
         if self.is_stopped() {
@@ -245,10 +323,8 @@ impl Lab {
 
     /// Lets the timers run again.
     pub(in crate::tui) fn resume(&mut self) -> Result<(), String> {
-        if self
-            .session
-            .director()
-            .is_some_and(|it| it.is_manual || !it.cues.is_empty() || !it.is_quiet())
+        if let Some(director) = self.session.director()
+            && (director.is_manual || !director.cues.is_empty() || !director.is_quiet())
         {
             return self.say(&Sentence::Resume.to_string());
         }
