@@ -48,4 +48,10 @@ impl State {
     pub(crate) fn is_in_lab(&self) -> bool {
         self.place == OpenScreen::Lab
     }
+
+    /// Quits without asking for confirmation.
+    pub(super) const fn quit_at_once(&mut self) {
+        self.quit = true;
+        self.at_once = true;
+    }
 }

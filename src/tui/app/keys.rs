@@ -1,10 +1,7 @@
 //! Decides what a key press means on the screen in front.
 
-use ratatui::layout::Rect;
-
 use super::state::{Overlay, State};
 use super::{controllers, perform};
-use crate::tui::home::showcase::Showcase;
 use crate::tui::input::command::{Command, Scope};
 use crate::tui::input::{Code, Key, Modifiers};
 use crate::tui::screen_context::front::Front;
@@ -13,77 +10,111 @@ use crate::tui::views::pane_layout::too_small;
 
 /// Returns whether the "too small" notice hides the screen, so that input would act unseen.
 pub(in crate::tui) fn is_too_small(state: &State) -> bool {
-    too_small(Rect::new(0, 0, state.size.0, state.size.1))
+    too_small(state.window())
 }
 
+/// Handles the few keys that no keymap can change, and passes any other to the screen in front.
 pub(super) fn handle(state: &mut State, key: Key) {
     match key.code {
-        Code::Char('c') if key.held.control => (state.quit, state.at_once) = (true, true),
+        Code::Char('c') if key.held.control => state.quit_at_once(),
         Code::Char('z') if key.held.control => state.suspend = true,
         Code::F(12) if state.options.panic_key => panic!("the panic key was pressed"),
         _ if is_too_small(state) => {}
-        // A terminal sends these for the wheel while the mouse is released.
+        // A terminal sends these for the wheel while the mouse is not captured.
         Code::Up | Code::Down if state.shows_token() => {}
-        _ => {
-            state.toast = None;
-            let before = (state.place, state.home.selected);
-            let key = as_digit(state, state.keymap.as_meant(key));
-            route(state, key);
-            if (state.place, state.home.selected) != before {
-                state.app_mut().showcase.iter_mut().for_each(Showcase::wake);
-            }
-        }
+        _ => handle_on_screen(state, key),
     }
 }
 
+fn handle_on_screen(state: &mut State, key: Key) {
+    state.toast = None;
+    let screen_before = state.place;
+    let entry_before = state.home.selected;
+
+    let key = as_digit(state, state.keymap.as_meant(key));
+    route(state, key);
+
+    let has_moved = state.place != screen_before || state.home.selected != entry_before;
+    if has_moved && let Some(showcase) = &mut state.app_mut().showcase {
+        showcase.wake();
+    }
+}
+
+/// Gives a key to an open talk, lesson or text field. If none takes it, performs its command.
 fn route(state: &mut State, key: Key) {
     if controllers::navigate_talk::key(state, key) {
         return;
     }
-    // A text field takes every character, but leaves a key such as F1 to the help.
-    if state.has_text_input()
-        && !matches!(key.code, Code::Char(_))
-        && state.keymap.command(Scope::Lab, key) == Some(Command::HELP)
-    {
+    if opens_help_from_text_field(state, key) {
         return state.cover(Overlay::Help(0));
     }
-    if !state.has_overlay() && controllers::drive_lesson::key(state, key) {
+    if offer_to_lesson(state, key) {
         return;
     }
-    let scope = state.front().scope();
-    let command = match state.overlay() {
-        Some(Overlay::Palette(_)) => return controllers::palette_keys::handle_key(state, key),
-        Some(Overlay::Prompt(_)) => return controllers::prompt_keys::handle_key(state, key),
-        Some(Overlay::Glossary(_)) => {
-            return controllers::drive_lesson::handle_glossary_key(state, key);
-        }
-        Some(Overlay::Help(_) | Overlay::Why | Overlay::Share(_)) => {
-            state.keymap.dialog_command(Scope::Lab, key)
-        }
-        None if state.screen().is_some_and(Screen::is_dialog) => {
-            state.keymap.dialog_command(scope, key)
-        }
-        // Binding more of the lab's keys here would conflict with keymaps that use them already.
-        None if scope == Scope::Manual => state.keymap.command(scope, key).or_else(|| {
-            state
-                .keymap
-                .command(Scope::Lab, key)
-                .filter(|it| state.context().refusal(*it).is_none())
-        }),
-        Some(Overlay::Board(_)) | None => state.keymap.command(scope, key),
-    };
-    let is_on_page = matches!(state.front(), Front::Board(_));
-    match command {
-        // The quit key only closes a full-screen page, or the help over it.
-        Some(Command::QUIT) if is_on_page && matches!(state.overlay(), Some(Overlay::Help(_))) => {
-            state.close_overlay();
-        }
-        Some(Command::QUIT) if is_on_page => controllers::open_full_screen_pages::go_back(state),
-        Some(command) => perform(state, command),
-        None => refuse(state),
+    match state.overlay() {
+        Some(Overlay::Palette(_)) => controllers::palette_keys::handle_key(state, key),
+        Some(Overlay::Prompt(_)) => controllers::prompt_keys::handle_key(state, key),
+        Some(Overlay::Glossary(_)) => controllers::drive_lesson::handle_glossary_key(state, key),
+        _ => perform_binding(state, key),
     }
 }
 
+/// A text field takes every character, but leaves a key such as F1 to the help.
+fn opens_help_from_text_field(state: &State, key: Key) -> bool {
+    state.has_text_input()
+        && !matches!(key.code, Code::Char(_))
+        && state.keymap.command(Scope::Lab, key) == Some(Command::HELP)
+}
+
+/// Offers a key to the open lesson, unless an overlay covers it. Returns whether it was handled.
+fn offer_to_lesson(state: &mut State, key: Key) -> bool {
+    if state.has_overlay() {
+        return false;
+    }
+    controllers::drive_lesson::key(state, key)
+}
+
+/// Performs the command that a key is bound to, or says that it has none.
+fn perform_binding(state: &mut State, key: Key) {
+    let Some(command) = bound_command(state, key) else { return refuse(state) };
+
+    // On a full-screen page, the quit key only closes the page, or the help over it.
+    let is_on_page = matches!(state.front(), Front::Board(_));
+    if command == Command::QUIT && is_on_page {
+        match state.overlay() {
+            Some(Overlay::Help(_)) => state.close_overlay(),
+            _ => controllers::open_full_screen_pages::go_back(state),
+        }
+    } else {
+        perform(state, command);
+    }
+}
+
+/// Looks a key up in the keymap, in the scope of whatever is in front.
+fn bound_command(state: &State, key: Key) -> Option<Command> {
+    let keymap = &state.keymap;
+    let scope = state.front().scope();
+    match state.overlay() {
+        Some(Overlay::Help(_) | Overlay::Why | Overlay::Share(_)) => {
+            keymap.dialog_command(Scope::Lab, key)
+        }
+        None if state.screen().is_some_and(Screen::is_dialog) => keymap.dialog_command(scope, key),
+        // Manual mode falls back on the lab's keys. Binding more of them in its own scope would
+        // conflict with keymaps that use them already.
+        None if scope == Scope::Manual => {
+            keymap.command(scope, key).or_else(|| available_lab_command(state, key))
+        }
+        _ => keymap.command(scope, key),
+    }
+}
+
+/// Returns the command that a key has in the lab, if it works on the screen in front.
+fn available_lab_command(state: &State, key: Key) -> Option<Command> {
+    let command = state.keymap.command(Scope::Lab, key)?;
+    state.context().refusal(command).is_none().then_some(command)
+}
+
+/// Tells the user that the key does nothing.
 pub(super) fn refuse(state: &mut State) {
     let help = state.context().hints().name(Command::HELP);
     state.say(format!("That key does nothing. Press {help} for help."));

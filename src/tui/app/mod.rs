@@ -36,10 +36,10 @@ use state::{Overlay, State};
 use super::boards::Board;
 use super::input::Event;
 use super::input::command::Command;
+use super::lab::Lab;
 use super::lab::lesson_controller::LessonController;
-use super::lab::remedy_search::RemedySearch;
 use super::screen_context::builtin_content;
-use super::screen_context::screen::Request;
+use super::screen_context::screen::{Request, Screen};
 use crate::tui::incident;
 use crate::tui::screen_context::front::Front;
 use crate::tui::widgets::scroll::PAGE_ROWS;
@@ -66,8 +66,8 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
             true
         }
         _ if keys::is_too_small(state) => false,
-        Event::Mouse(does, at) => {
-            let has_changed = mouse_and_arrows::handle_mouse(state, does, at);
+        Event::Mouse(mouse, position) => {
+            let has_changed = mouse_and_arrows::handle_mouse(state, mouse, position);
             controllers::drive_lesson::save_if_solved(state);
             has_changed
         }
@@ -84,14 +84,26 @@ pub fn update(state: &mut State, action: Action) {
     perform(state, action.into());
 }
 
-/// Gives a command to whatever is in front: the help, a full-screen page, a screen or the run.
+/// Gives a command to whatever is in front. If that does not handle it, its definition applies.
 pub(crate) fn perform(state: &mut State, command: Command) {
     if command.is_contextual() {
         return controllers::common_keys::perform(state, command);
     }
     controllers::navigate_talk::take_over_run(state, command);
-    let is_taken = match (state.overlay(), state.front()) {
-        (Some(Overlay::Help(scroll)), _) => return update_help(state, *scroll, command),
+    let is_handled = offer_to_front(state, command);
+    if !is_handled {
+        run_or_refuse(state, command);
+    }
+}
+
+/// Offers a command to the help, a dialog, a full-screen page, a screen or an incident, whichever
+/// is in front. Returns whether it was handled.
+fn offer_to_front(state: &mut State, command: Command) -> bool {
+    match (state.overlay(), state.front()) {
+        (Some(Overlay::Help(scroll)), _) => {
+            update_help(state, *scroll, command);
+            true
+        }
         (Some(Overlay::Share(_)), _) => offer_to_share_dialog(state, command),
         (Some(Overlay::Palette(_) | Overlay::Prompt(_) | Overlay::Glossary(_)), _) => false,
         (_, Front::Home) => home::perform(state, command),
@@ -103,72 +115,98 @@ pub(crate) fn perform(state: &mut State, command: Command) {
         (_, Front::Incident(_) | Front::Exercise(..) | Front::Slide(..) | Front::Lab(_)) => {
             offer_to_incident(state, command)
         }
-    };
-    if is_taken {
-        return;
     }
-    let heals = command == Action::Heal.into();
-    let healed_before = match &mut state.lab {
-        Some(lab) => std::mem::replace(&mut lab.healed_just_now, heals) && heals,
-        None => false,
-    };
+}
+
+/// Runs a command as its definition says, or tells the user why it is unavailable.
+fn run_or_refuse(state: &mut State, command: Command) {
+    // Pressing the heal key twice heals all faults.
+    let mut is_second_heal = false;
+    if let Some(lab) = &mut state.lab {
+        let is_heal = command == Action::Heal.into();
+        is_second_heal = is_heal && lab.healed_just_now;
+        lab.healed_just_now = is_heal;
+    }
+
     let refusal = command.unavailable_reason(&state.context());
-    if let (Command::Manual, Some(lab)) = (command, &mut state.lab) {
+    if command == Command::Manual
+        && let Some(lab) = &mut state.lab
+    {
         lab.stop_expecting_start_key();
     }
-    if let Some(reason) = refusal {
-        // Pressing the heal key twice heals all faults. If the first press left no faults, the
-        // second is unavailable, but report it as a success rather than an error.
-        let other_run = controllers::navigate_talk::offer_of_next_run(state);
-        return state.say(match (&state.lab, other_run) {
-            (Some(lab), _) if healed_before => lab.all_healed().to_owned(),
-            // The slide's other run often has the defence.
-            (_, Some(other)) if command == Action::Remedy.into() => format!("{reason} {other}"),
-            _ => reason.to_owned(),
-        });
+
+    match refusal {
+        Some(reason) => state.say(refusal_message(state, command, reason, is_second_heal)),
+        None if is_second_heal => Command::Action(Action::HealAll).run(state),
+        None => command.run(state),
     }
-    let command = if healed_before { Action::HealAll.into() } else { command };
-    command.run(state);
 }
 
-/// Returns whether the screen of the stack that is shown, if any, has dealt with the command.
+fn refusal_message(state: &State, command: Command, reason: &str, is_second_heal: bool) -> String {
+    // If the first press of the heal key left no faults, the second is unavailable. Report that as
+    // a success rather than an error.
+    if is_second_heal && let Some(lab) = &state.lab {
+        return lab.all_healed().to_owned();
+    }
+    // The slide's other run often has the defence.
+    if command == Action::Remedy.into()
+        && let Some(offer) = controllers::navigate_talk::offer_of_next_run(state)
+    {
+        return format!("{reason} {offer}");
+    }
+    reason.to_owned()
+}
+
+/// Offers a command to the stack's visible screen, if there is one. Returns whether it was handled.
 fn offer_to_screen(state: &mut State, command: Command) -> bool {
-    let handled = state.with_screen(|it, context| (it.handle(command, context), it.is_dialog()));
-    match handled {
-        None => return false,
-        Some((Some(requests), _)) => state.serve(requests),
-        Some((None, _)) if !command.is_global() => keys::refuse(state),
-        Some((None, is_dialog)) => {
-            if is_dialog && !matches!(command, Command::HELP | Command::PALETTE) {
-                state.serve(vec![Request::Close]);
-            }
-            return false;
-        }
+    let Some(response) = state.with_screen(|screen, context| screen.handle(command, context))
+    else {
+        return false;
+    };
+    if let Some(requests) = response {
+        state.serve(requests);
+        return true;
     }
-    true
+    if !command.is_global() {
+        keys::refuse(state);
+        return true;
+    }
+
+    // A global command closes a dialog, unless it only opens something over it.
+    let is_dialog = state.app().top().is_some_and(Screen::is_dialog);
+    if is_dialog && !matches!(command, Command::HELP | Command::PALETTE) {
+        state.serve(vec![Request::Close]);
+    }
+    false
 }
 
+/// Offers a command to the incident that the open run shows. Returns whether it was handled.
 fn offer_to_incident(state: &mut State, command: Command) -> bool {
+    let Command::Action(action) = command else { return false };
     let size = state.screen_size();
-    let (Command::Action(action), Some(lab)) = (command, &mut state.lab) else { return false };
+    let Some(lab) = &mut state.lab else { return false };
     match incident::handle_action(lab, &state.theme, size, action) {
         incident::Handled::No => {
-            return controllers::open_explanation::jump_to_steepest_rise(state, action);
+            controllers::open_explanation::jump_to_steepest_rise(state, action)
         }
-        incident::Handled::Yes(Some(message)) => state.say(message),
-        incident::Handled::Yes(None) => {}
+        incident::Handled::Yes(message) => {
+            if let Some(message) = message {
+                state.say(message);
+            }
+            true
+        }
     }
-    true
 }
 
-/// Any command closes the dialog. Returns whether that is all that it does.
+/// Closes the share dialog, as any command does. Returns whether the command has no further effect.
 fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
     state.clear_overlay();
     if let Some(lab) = &state.lab
         && command == Command::PAGE_DOWN
         && state.context().can_present_run()
     {
-        state.open_or_report(builtin_content::open_talk(&Replay::of(lab.session()).to_token()));
+        let token = Replay::of(lab.session()).to_token();
+        state.open_or_report(builtin_content::open_talk(&token));
         return true;
     }
     matches!(command, Command::BACK | Command::OPEN | Command::Action(Action::Share))
@@ -177,44 +215,48 @@ fn offer_to_share_dialog(state: &mut State, command: Command) -> bool {
 /// Returns whether the program should exit. If quitting would discard an unsaved run, asks for
 /// confirmation first and returns `false`.
 pub fn ends(state: &mut State) -> bool {
-    if state.quit
-        && !state.at_once
-        && (state.is_presenting()
-            || state.has_unsaved_run()
-            || state.app().unsaved_work().is_some())
-    {
+    if !state.quit || state.at_once {
+        return state.quit;
+    }
+    let needs_confirmation =
+        state.is_presenting() || state.has_unsaved_run() || state.app().unsaved_work().is_some();
+    if needs_confirmation {
         state.quit = false;
         unsaved::ask(state, Command::QUIT, |state| {
             controllers::navigate_talk::leave(state);
-            (state.quit, state.at_once) = (true, true);
+            state.quit_at_once();
         });
     }
     state.quit
 }
 
+/// Handles a command while the help is open. Most commands that do not scroll the help close it.
 fn update_help(state: &mut State, scroll: usize, command: Command) {
-    let most = controllers::help_text::scroll_max(state);
-    let scroll = scroll.min(most);
-    let to = match command {
+    let scroll_max = controllers::help_text::scroll_max(state);
+    let scroll = scroll.min(scroll_max);
+    let new_scroll = match command {
         Command::UP => scroll.saturating_sub(1),
         Command::DOWN => scroll + 1,
         Command::PAGE_UP => scroll.saturating_add_signed(-PAGE_ROWS),
         Command::PAGE_DOWN => scroll.saturating_add_signed(PAGE_ROWS),
         Command::Action(Action::Beginning) => 0,
-        Command::Action(Action::Frontier) => most,
+        Command::Action(Action::Frontier) => scroll_max,
         Command::Action(Action::Suspend) => return command.run(state),
-        Command::QUIT | Command::PALETTE => {
+        Command::QUIT => {
             state.close_overlay();
-            let is_open =
-                matches!((command, state.overlay()), (Command::PALETTE, Some(Overlay::Palette(_))));
-            if !is_open {
+            return perform(state, command);
+        }
+        Command::PALETTE => {
+            state.close_overlay();
+            // The palette may have been open beneath the help.
+            if !matches!(state.overlay(), Some(Overlay::Palette(_))) {
                 perform(state, command);
             }
             return;
         }
         _ => return state.close_overlay(),
     };
-    state.set_overlay(Overlay::Help(to.min(most)));
+    state.set_overlay(Overlay::Help(new_scroll.min(scroll_max)));
 }
 
 /// Advances the application by `real_us` microseconds of wall-clock time. Work stops early when
@@ -228,47 +270,68 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
 fn advance(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     state.age_toast();
     home::play(state, real_us, out_of_time);
-    if matches!(state.base_overlay(), Some(Overlay::Board(board)) if !matches!(board, Board::Switches(_)))
+
+    // A full-screen page stops everything behind it, unless it lists the run's mechanisms.
+    if let Some(Overlay::Board(board)) = state.base_overlay()
+        && !matches!(board, Board::Switches(_))
     {
         return controllers::open_full_screen_pages::tick(state, out_of_time);
     }
+
     state.with_screen(|screen, context| screen.play(real_us, context));
     controllers::navigate_talk::play_slide(state, real_us);
     let requests = state.with_screen(|screen, context| screen.work(context, out_of_time));
     state.serve(requests.unwrap_or_default());
-    // In a lesson, hold the run still while a prompt or the glossary is open: the learner needs
+
+    // In an exercise, hold the run still while a prompt or the glossary is open: the learner needs
     // time to read it, and some tasks depend on timing.
-    let is_reading = matches!(state.overlay(), Some(Overlay::Glossary(_)));
-    if (is_reading || matches!(state.base_overlay(), Some(Overlay::Prompt(_))))
-        && state.lab.as_ref().is_some_and(|lab| lab.is_in_exercise())
-    {
+    let is_reading = matches!(state.overlay(), Some(Overlay::Glossary(_)))
+        || matches!(state.base_overlay(), Some(Overlay::Prompt(_)));
+    let is_in_exercise = state.lab.as_deref().is_some_and(Lab::is_in_exercise);
+    if is_reading && is_in_exercise {
         return;
     }
-    let asks = matches!(state.base_overlay(), Some(Overlay::Why));
-    if matches!(state.overlay(), Some(Overlay::Why)) {
+    advance_run(state, real_us, out_of_time);
+}
+
+/// Advances the run that is on the screen, and its explanation.
+fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
+    let is_explanation_open = matches!(state.base_overlay(), Some(Overlay::Why));
+    let is_explanation_on_top = matches!(state.overlay(), Some(Overlay::Why));
+    if is_explanation_on_top {
         controllers::open_explanation::refresh(state);
     }
-    let is_still = state.options.reduced_motion;
-    if let Some(lab) = state.shown_lab() {
-        lab.why.is_waiting &= asks;
-        if !asks && lab.seeks_help() {
-            // The user has closed the explanation panel, so stop searching for a fix. If the search
-            // has tested every candidate fix, pause it and keep its results. Otherwise discard it.
-            lab.helps = lab.helps.take().filter(RemedySearch::is_known);
-            lab.helps.iter_mut().for_each(|search| search.pause(true));
-        }
-        let was_waiting = lab.leading_lesson().is_some_and(LessonController::runs);
-        lab.tick(real_us, out_of_time);
-        let is_waiting = lab.leading_lesson().is_some_and(LessonController::runs);
-        if let Some(player) = lab.incident.shown_mut().filter(|_| is_still) {
-            player.trip_us = None;
-        }
-        // A request to wait must not stay beneath the result.
-        if was_waiting && !is_waiting {
-            state.toast = None;
-        }
 
-        controllers::navigate_talk::pause_if_reached(state);
-        controllers::open_explanation::open_wanted_fix(state);
+    let reduced_motion = state.options.reduced_motion;
+    let Some(lab) = state.shown_lab() else { return };
+    if !is_explanation_open {
+        lab.why.is_waiting = false;
+        stop_remedy_search(lab);
+    }
+
+    let was_exercise_running = lab.leading_lesson().is_some_and(LessonController::runs);
+    lab.tick(real_us, out_of_time);
+    let is_exercise_running = lab.leading_lesson().is_some_and(LessonController::runs);
+    if reduced_motion && let Some(player) = lab.incident.shown_mut() {
+        player.trip_us = None;
+    }
+    // A toast that asks the learner to wait must not stay beneath the result.
+    if was_exercise_running && !is_exercise_running {
+        state.toast = None;
+    }
+
+    controllers::navigate_talk::pause_if_reached(state);
+    controllers::open_explanation::open_wanted_fix(state);
+}
+
+/// Stops a running search for a fix. If it has tested every candidate, it is paused and keeps its
+/// results. Otherwise it is discarded.
+fn stop_remedy_search(lab: &mut Lab) {
+    if !lab.seeks_help() {
+        return;
+    }
+    match lab.remedy_search_mut() {
+        Some(search) if search.is_known() => search.pause(true),
+        _ => lab.helps = None,
     }
 }

@@ -2,7 +2,7 @@
 
 use ratatui::layout::{Position, Rect};
 
-use super::scrolling::{select_row, wheel};
+use super::scrolling::{focus_pane, select_row, wheel};
 use super::state::{Overlay, State};
 use crate::lab::Seek;
 use crate::lab::trace_queries::service_traffic::Flow;
@@ -18,12 +18,11 @@ use crate::tui::views::timeline;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 
 /// Handles a mouse event. Returns whether the screen may need to be redrawn.
-pub(crate) fn handle_mouse(state: &mut State, does: Mouse, at: Position) -> bool {
-    match does {
+pub(crate) fn handle_mouse(state: &mut State, mouse: Mouse, at: Position) -> bool {
+    match mouse {
         // The user is selecting the token.
         _ if state.shows_token() => return false,
-        // This row has the line that asks for a larger window.
-        Mouse::Press if (state.screen_size().1..state.size.1).contains(&at.y) => return false,
+        Mouse::Press if is_on_notice(state, at) => return false,
         Mouse::Press => handle_click(state, at),
         Mouse::Drag => {
             if state.has_overlay() || pane_at(state, at) != Some(Pane::Timeline) {
@@ -32,10 +31,17 @@ pub(crate) fn handle_mouse(state: &mut State, does: Mouse, at: Position) -> bool
             seek_to(state, at);
         }
         Mouse::ScrollUp | Mouse::ScrollDown => {
-            wheel(state, pane_at(state, at), does == Mouse::ScrollUp);
+            let is_up = mouse == Mouse::ScrollUp;
+            wheel(state, pane_at(state, at), is_up);
         }
     }
     true
+}
+
+/// Returns whether a position is in the row below the screen, which asks for a larger window.
+fn is_on_notice(state: &State, at: Position) -> bool {
+    let (_, screen_height) = state.screen_size();
+    (screen_height..state.window().height).contains(&at.y)
 }
 
 fn hit_test(state: &State, at: Position) -> Option<Hit> {
@@ -48,11 +54,22 @@ fn pane_at(state: &State, at: Position) -> Option<Pane> {
 
 fn handle_click(state: &mut State, at: Position) {
     state.toast = None;
-    let mut rows = state.drawn.rows.iter().filter(|(area, _)| area.contains(at)).map(|it| it.1);
-    // A hint such as `8 8` has two keys.
-    let keys: Vec<_> = rows.clone().filter_map(|it| state.keymap.key_of(it)).collect();
-    match (state.overlay(), state.front(), rows.next()) {
-        _ if !keys.is_empty() => keys.into_iter().for_each(|key| _ = app::input(state, key)),
+    let clicked = state.drawn.rows.iter().filter(|(area, _)| area.contains(at));
+    let rows: Vec<usize> = clicked.map(|(_, row)| *row).collect();
+
+    // A click on a key hint presses its keys. A hint such as `8 8` has two.
+    let keys: Vec<_> = rows.iter().filter_map(|row| state.keymap.key_of(*row)).collect();
+    if keys.is_empty() {
+        return click_front(state, rows.first().copied(), at);
+    }
+    for key in keys {
+        app::input(state, key);
+    }
+}
+
+/// Gives a click to whatever is in front. `row` is the row of a list that was clicked, if any.
+fn click_front(state: &mut State, row: Option<usize>, at: Position) {
+    match (state.overlay(), state.front(), row) {
         (Some(Overlay::Palette(_)), _, Some(row)) => controllers::palette_keys::choose(state, row),
         (Some(Overlay::Prompt(_)), _, Some(row)) => controllers::prompt_keys::choose(state, row),
         (Some(Overlay::Board(_)), _, row) => controllers::open_full_screen_pages::click(state, row),
@@ -79,169 +96,219 @@ fn handle_click(state: &mut State, at: Position) {
 fn click_run_screen(state: &mut State, at: Position) {
     let Some(hit) = hit_test(state, at) else { return };
     let Some(lab) = state.shown_lab() else { return };
-    let again = lab.shown_target() == hit.target && hit.target != Selection::Nothing;
-    // A click moves the keyboard focus only when the detail panes are shown. In the overview, the
-    // focus stays on the diagram.
-    if lab.focus != hit.pane && lab.details {
-        lab.focus = hit.pane;
-        lab.scroll = 0;
-    }
+    let was_selected = hit.target != Selection::Nothing && hit.target == lab.shown_target();
+    focus_pane(lab, hit.pane);
     lab.select(hit.target);
-    if hit.pane == Pane::Timeline {
-        match hit.target {
-            Selection::Record(id) => {
-                lab.seek(Seek::Record(id));
-                lab.refresh();
-            }
-            _ => seek_to(state, at),
+
+    match (hit.pane, hit.target) {
+        (Pane::Timeline, Selection::Record(id)) => {
+            lab.seek(Seek::Record(id));
+            lab.refresh();
         }
-    } else if again {
-        lab.open_selection();
-        lab.refresh();
+        (Pane::Timeline, _) => seek_to(state, at),
+        _ if was_selected => {
+            lab.open_selection();
+            lab.refresh();
+        }
+        _ => {}
     }
 }
 
 /// Seeks to the time that corresponds to a position on the timeline.
 fn seek_to(state: &mut State, at: Position) {
-    // Compared runs have an axis each. The pane around an axis comes first, and is not one.
-    let axes = || state.drawn.hits.iter().filter(|hit| hit.pane == Pane::Timeline);
-    let width = axes().next_back().map(|hit| hit.area.width);
-    let found = axes().rfind(|hit| Some(hit.area.width) == width && hit.area.x <= at.x);
-    let Some(area) = found.map(|hit| hit.area) else { return };
+    let Some(axis) = time_axis_at(&state.drawn.hits, at.x) else { return };
     let Some(lab) = state.shown_lab() else { return };
-    let Some(instant) = timeline::instant_at(lab.session(), area, at.x) else { return };
+    let Some(instant) = timeline::instant_at(lab.session(), axis, at.x) else { return };
     lab.seek(Seek::Time(instant));
-    lab.event = lab.event.filter(|_| lab.details);
+    if !lab.details {
+        lab.event = None;
+    }
     lab.refresh();
+}
+
+/// Finds the last time axis that starts at or before the column `x`. Compared runs have one each.
+fn time_axis_at(hits: &[Hit], x: u16) -> Option<Rect> {
+    let mut areas = hits.iter().filter(|hit| hit.pane == Pane::Timeline).map(|hit| hit.area);
+    // The pane around the axes is listed too. It comes first, and has another width.
+    let axis_width = areas.clone().next_back()?.width;
+    areas.rfind(|area| area.width == axis_width && area.x <= x)
 }
 
 /// Moves the selection to the nearest selectable item on screen in `direction`. If there is none,
 /// up and down scroll the focused pane.
 pub(super) fn move_selection(state: &mut State, direction: Arrow) {
-    match (state.lab.as_ref().map(|lab| lab.focus), direction) {
-        (Some(Pane::Timeline), Arrow::Left) => {
-            return app::update(state, Action::PreviousMilestone);
+    let is_on_timeline = state.lab.as_ref().is_some_and(|lab| lab.focus == Pane::Timeline);
+    match direction {
+        Arrow::Left if is_on_timeline => return app::update(state, Action::PreviousMilestone),
+        Arrow::Right if is_on_timeline => return app::update(state, Action::NextMilestone),
+        Arrow::Left | Arrow::Right => {}
+        Arrow::Up | Arrow::Down => {
+            let rows = if direction == Arrow::Up { -1 } else { 1 };
+            let is_in_sequence_diagram = select_row(state, rows);
+            if is_in_sequence_diagram {
+                return;
+            }
         }
-        (Some(Pane::Timeline), Arrow::Right) => return app::update(state, Action::NextMilestone),
-        _ => {}
     }
-    if matches!(direction, Arrow::Up | Arrow::Down) && select_row(state, direction == Arrow::Up, 1)
-    {
-        return;
-    }
-    // Lesson diagrams lay nodes out in various ways, so the arrow keys select nodes in numeric
-    // order instead of by screen position.
-    // On the overview of a cluster, left and right do so too, and thus reach every node.
-    let is_horizontal = matches!(direction, Arrow::Left | Arrow::Right);
-    let by_number = |lab: &&mut Lab| {
-        let is_cluster = lab.session().scenario().services().is_none() && !lab.shows_rows();
-        let in_lesson = lab.leading_lesson().is_some();
-        !lab.details && (in_lesson || is_cluster && is_horizontal)
-    };
-    if let Some(lab) = state.shown_lab().filter(by_number) {
-        let (count, here) = (lab.scene.nodes.len(), lab.aimed().map_or(0, Address::index));
-        let step = if matches!(direction, Arrow::Left | Arrow::Up) { count - 1 } else { 1 };
-        return lab.select(Selection::Member(lab.scene.nodes[(here + step) % count].address));
-    }
-    if move_along_edges(state, direction).is_some() {
-        return;
-    }
+
+    // The lab borrows the whole state, so take the hits out of it meanwhile.
     let hits = std::mem::take(&mut state.drawn.hits);
     if let Some(lab) = state.shown_lab() {
-        // The selection normally moves within the focused pane. Left and right mean nothing in a
-        // list, so there they move between the nodes of the cluster diagram (`Pane::Grid`) instead.
-        let pane = match lab.focus {
-            Pane::Grid | Pane::Chain => lab.focus,
-            _ if is_horizontal => Pane::Grid,
-            other => other,
-        };
-        let rows = lab.shows_rows();
-        let mine = |hit: &&Hit| match hit.target {
-            Selection::Nothing => false,
-            Selection::Record(_) if rows => false,
-            _ => hit.pane == pane,
-        };
-        let here = hits.iter().filter(mine);
-        // In a service graph with nothing selected, the diagram highlights the default fault
-        // target. Move the selection starting from that service.
-        let is_marked =
-            lab.selection() == Selection::Nothing && lab.session().scenario().services().is_some();
-        let target = lab.aimed().filter(|_| is_marked).map_or(lab.selection(), Selection::Member);
-        let shown = if pane == Pane::Grid { target } else { lab.shown_target() };
-        let from = here.clone().find(|hit| hit.target == shown);
-        let next = match from {
-            Some(from) => nearest(from.area, here, direction),
-            None => here.map(|hit| hit.target).next(),
-        };
-        match (next, direction) {
-            (Some(next), _) => lab.select(next),
-            (None, Arrow::Up | Arrow::Down) if lab.focus == Pane::Events && lab.event.is_some() => {
-                lab.select_adjacent_record(direction == Arrow::Down);
-            }
-            (None, Arrow::Up) => lab.scroll_by(-1),
-            (None, Arrow::Down) => lab.scroll_by(1),
-            (None, Arrow::Left | Arrow::Right) => {}
+        if moves_by_number(lab, direction) {
+            move_by_number(lab, direction);
+        } else if let Some(instance) = next_along_edges(lab, &hits, direction) {
+            lab.select(Selection::Member(instance));
+        } else {
+            move_by_position(lab, &hits, direction);
         }
     }
     state.drawn.hits = hits;
 }
 
-/// Moves the selection by following the edges of a service graph that is too large for the screen.
-/// Left and right go to a caller or a dependency; up and down cycle through all services. Returns
-/// `None` if no such graph is shown.
-fn move_along_edges(state: &mut State, direction: Arrow) -> Option<()> {
-    let is_service = |hit: &&Hit| hit.pane == Pane::Grid && hit.target != Selection::Nothing;
-    let shown = state.drawn.hits.iter().filter(is_service).count();
-    let lab = state.shown_lab().filter(|lab| !lab.details && !lab.shows_rows())?;
-    let flow = Flow::of(lab.session()).filter(|flow| shown < flow.layout.parts.len())?;
-    let here = flow.part(service_graph::focused_instance(
-        lab.session(),
-        &lab.faults,
-        lab.selection(),
-        lab.aimed(),
-    )?)?;
-    let (parts, order) = (&flow.layout.parts, flow.layers().concat());
-    let place = order.iter().position(|service| *service == here)?;
-    let calls = |from: usize, to: usize| from != to && parts[from].needs.contains(&to);
-    let next = match direction {
-        Arrow::Up => order.get((place + order.len() - 1) % order.len()),
-        Arrow::Down => order.get((place + 1) % order.len()),
-        Arrow::Left => order.iter().rfind(|service| calls(**service, here)),
-        Arrow::Right => order.iter().find(|service| calls(here, **service)),
-    };
-    lab.select(Selection::Member(parts[next.copied().unwrap_or(here)].copies().next()?));
-    Some(())
+const fn is_horizontal(direction: Arrow) -> bool {
+    matches!(direction, Arrow::Left | Arrow::Right)
 }
 
-/// Finds the item nearest to `from` in the direction of an arrow key. Sideways distance counts
-/// double, to favour items straight ahead.
+/// Returns whether an arrow key selects nodes in numeric order instead of by screen position.
+fn moves_by_number(lab: &Lab, direction: Arrow) -> bool {
+    if lab.details {
+        return false;
+    }
+    // A lesson's diagrams lay nodes out in various ways.
+    if lab.leading_lesson().is_some() {
+        return true;
+    }
+    // On the overview of a cluster, this lets left and right reach every node.
+    let shows_cluster = lab.session().scenario().services().is_none() && !lab.shows_rows();
+    shows_cluster && is_horizontal(direction)
+}
+
+/// Selects the previous or the next node, wrapping around at the ends.
+fn move_by_number(lab: &mut Lab, direction: Arrow) {
+    let count = lab.scene.nodes.len();
+    let current = lab.aimed().map_or(0, Address::index);
+    let next = match direction {
+        Arrow::Left | Arrow::Up => (current + count - 1) % count,
+        Arrow::Right | Arrow::Down => (current + 1) % count,
+    };
+    lab.select(Selection::Member(lab.scene.nodes[next].address));
+}
+
+/// Selects the nearest item in `direction`. If there is none, up and down scroll the focused pane.
+fn move_by_position(lab: &mut Lab, hits: &[Hit], direction: Arrow) {
+    if let Some(next) = next_by_position(lab, hits, direction) {
+        return lab.select(next);
+    }
+    match direction {
+        Arrow::Up | Arrow::Down if lab.focus == Pane::Events && lab.event.is_some() => {
+            lab.select_adjacent_record(direction == Arrow::Down);
+        }
+        Arrow::Up => lab.scroll_by(-1),
+        Arrow::Down => lab.scroll_by(1),
+        Arrow::Left | Arrow::Right => {}
+    }
+}
+
+/// Finds the item nearest to the highlighted one in `direction`, or the pane's first item if none
+/// is highlighted.
+fn next_by_position(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Selection> {
+    // The selection normally moves within the focused pane. Left and right mean nothing in a list,
+    // so there they move between the nodes of the cluster diagram (`Pane::Grid`) instead.
+    let pane = match lab.focus {
+        Pane::Grid | Pane::Chain => lab.focus,
+        _ if is_horizontal(direction) => Pane::Grid,
+        other => other,
+    };
+    let mut candidates = hits.iter().filter(|hit| match hit.target {
+        Selection::Nothing => false,
+        Selection::Record(_) if lab.shows_rows() => false,
+        _ => hit.pane == pane,
+    });
+
+    let highlighted = if pane == Pane::Grid { diagram_highlight(lab) } else { lab.shown_target() };
+    match candidates.clone().find(|hit| hit.target == highlighted) {
+        Some(start) => nearest(start.area, candidates, direction),
+        None => candidates.next().map(|hit| hit.target),
+    }
+}
+
+/// Returns what the diagram highlights. In a service graph with nothing selected, that is the
+/// default fault target.
+fn diagram_highlight(lab: &Lab) -> Selection {
+    let is_service_graph = lab.session().scenario().services().is_some();
+    match (lab.selection(), lab.aimed()) {
+        (Selection::Nothing, Some(target)) if is_service_graph => Selection::Member(target),
+        (selection, _) => selection,
+    }
+}
+
+/// Finds the instance to select next in a service graph that is too large for the screen. Left and
+/// right go to a caller or a dependency; up and down cycle through all services. Returns `None` if
+/// no such graph is shown.
+fn next_along_edges(lab: &Lab, hits: &[Hit], direction: Arrow) -> Option<Address> {
+    if lab.details || lab.shows_rows() {
+        return None;
+    }
+    let flow = Flow::of(lab.session())?;
+    let services = &flow.layout.parts;
+    let is_service = |hit: &&Hit| hit.pane == Pane::Grid && hit.target != Selection::Nothing;
+    let fits_on_screen = hits.iter().filter(is_service).count() >= services.len();
+    if fits_on_screen {
+        return None;
+    }
+
+    let focused =
+        service_graph::focused_instance(lab.session(), &lab.faults, lab.selection(), lab.aimed())?;
+    let current = flow.part(focused)?;
+    let order = flow.layers().concat();
+    let index = order.iter().position(|service| *service == current)?;
+
+    let calls = |from: usize, to: usize| from != to && services[from].needs.contains(&to);
+    let next = match direction {
+        Arrow::Up => order.get((index + order.len() - 1) % order.len()),
+        Arrow::Down => order.get((index + 1) % order.len()),
+        Arrow::Left => order.iter().rfind(|service| calls(**service, current)),
+        Arrow::Right => order.iter().find(|service| calls(current, **service)),
+    };
+    let next = next.copied().unwrap_or(current);
+    services[next].copies().next()
+}
+
+/// Finds the item nearest to `from` in the direction of an arrow key.
 fn nearest<'a>(
     from: Rect,
     hits: impl Iterator<Item = &'a Hit>,
     direction: Arrow,
 ) -> Option<Selection> {
-    // Compute an item's centre. The coordinates are doubled, so that they stay integers when the
-    // width or height is odd.
-    let middle = |area: Rect| {
-        let x = 2 * i32::from(area.x) + i32::from(area.width);
-        // `y` is scaled by 4 where `x` is scaled by 2, because a terminal cell is about twice as
-        // tall as it is wide. This makes vertical and horizontal distances comparable.
-        let y = 4 * i32::from(area.y) + 2 * i32::from(area.height);
-        (x, y)
+    let ahead = hits.filter_map(|hit| Some((distance(from, hit.area, direction)?, hit.target)));
+    let (_, target) = ahead.min_by_key(|(distance, _)| *distance)?;
+    Some(target)
+}
+
+/// Returns the distance between the centres of two areas, or `None` if `to` does not lie in
+/// `direction`. Sideways distance counts double, to favour items straight ahead.
+fn distance(from: Rect, to: Rect, direction: Arrow) -> Option<i32> {
+    let (from_x, from_y) = scaled_centre(from);
+    let (to_x, to_y) = scaled_centre(to);
+    let right = to_x - from_x;
+    let down = to_y - from_y;
+    let (ahead, sideways) = match direction {
+        Arrow::Up => (-down, right),
+        Arrow::Down => (down, right),
+        Arrow::Left => (-right, down),
+        Arrow::Right => (right, down),
     };
-    let (x, y) = middle(from);
-    let cost = |hit: &Hit| {
-        let (right, down) = (middle(hit.area).0 - x, middle(hit.area).1 - y);
-        let (along, is_horizontal) = match direction {
-            Arrow::Up => (-down, right),
-            Arrow::Down => (down, right),
-            Arrow::Left => (-right, down),
-            Arrow::Right => (right, down),
-        };
-        (along > 0).then(|| along + 2 * is_horizontal.abs())
-    };
-    let ahead = hits.filter_map(|hit| cost(hit).map(|cost| (cost, hit.target)));
-    ahead.min_by_key(|(cost, _)| *cost).map(|(_, target)| target)
+    (ahead > 0).then(|| ahead + 2 * sideways.abs())
+}
+
+/// Returns an area's centre. The coordinates are doubled, so that they stay integers when the width
+/// or height is odd.
+fn scaled_centre(area: Rect) -> (i32, i32) {
+    let x = 2 * i32::from(area.x) + i32::from(area.width);
+    // `y` is scaled by 4 where `x` is scaled by 2, because a terminal cell is about twice as tall
+    // as it is wide. This makes vertical and horizontal distances comparable.
+    let y = 4 * i32::from(area.y) + 2 * i32::from(area.height);
+    (x, y)
 }
 
 #[cfg(test)]

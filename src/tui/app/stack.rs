@@ -47,7 +47,7 @@ pub(crate) struct App {
     /// The settings that the open search can change, or why there are none.
     pub(super) settings: Option<Result<SettingForm, &'static str>>,
     pub(super) history: SettingHistory,
-    /// Through this, the terminal follows and stops the work of a key.
+    /// Lets the terminal show the progress of a key's work, and stop it.
     pub meter: Option<Meter>,
     pub(super) help: Option<help::Layout>,
     /// The home screen's entries for the open search, which draws them in every frame.
@@ -57,7 +57,15 @@ pub(crate) struct App {
 #[derive(Debug)]
 struct Layer {
     screen: Box<dyn Screen>,
-    covered: Option<Box<Lab>>,
+    /// The run that was open before the screen, and returns when it closes.
+    covered_run: Option<Box<Lab>>,
+}
+
+impl Layer {
+    /// Returns whether the screen was opened over a run.
+    fn belongs_to_run(&self) -> bool {
+        self.screen.is_dialog() || self.covered_run.is_some()
+    }
 }
 
 impl App {
@@ -111,8 +119,10 @@ impl State {
 
     /// Returns the top screen of the stack, unless a run or the home screen hides it.
     pub(crate) fn screen(&self) -> Option<&dyn Screen> {
-        let top = self.app().top().filter(|_| self.is_in_lab());
-        top.filter(|screen| screen.is_dialog() || self.lab.is_none())
+        if !self.is_in_lab() {
+            return None;
+        }
+        self.app().top().filter(|screen| screen.is_dialog() || self.lab.is_none())
     }
 
     /// Shows `screen` in place of every open screen and run.
@@ -131,30 +141,47 @@ impl State {
 
     pub(super) fn close_screens(&mut self) {
         let app = self.app_mut();
-        (app.screens, app.overlays, app.pending) = (Vec::new(), Vec::new(), None);
+        app.screens.clear();
+        app.overlays.clear();
+        app.pending = None;
     }
 
     /// Shows `screen` until it closes.
     pub(crate) fn push_screen(&mut self, screen: impl Screen) {
-        let covered = self.lab.take_if(|_| !screen.is_dialog());
-        self.app_mut().screens.push(Layer { screen: Box::new(screen), covered });
-        (self.place, self.over) = (OpenScreen::Lab, None);
+        let covered_run = if screen.is_dialog() { None } else { self.lab.take() };
+        self.app_mut().screens.push(Layer { screen: Box::new(screen), covered_run });
+        self.place = OpenScreen::Lab;
+        self.clear_overlay();
+        self.after_run_changed();
+    }
+
+    /// Closes the top screen, and shows what it covered, or else the home screen.
+    fn pop_screen(&mut self) {
+        let covered_run = self.app_mut().screens.pop().and_then(|layer| layer.covered_run);
+        if self.lab.is_none() {
+            self.lab = covered_run;
+        }
+        if self.lab.is_none() && self.app().top().is_none() {
+            self.place = OpenScreen::Home;
+        }
         self.after_run_changed();
     }
 
     /// Closes the open run, and shows the screen behind it.
     pub(crate) fn reveal_screen(&mut self) {
-        (self.lab, self.place) = (None, OpenScreen::Lab);
+        self.lab = None;
+        self.place = OpenScreen::Lab;
         self.after_run_changed();
     }
 
     /// Closes the screens that a new run replaces: all of them if it starts from the home screen,
     /// and otherwise those that belong to the run before it.
     pub(super) fn make_way_for_run(&mut self) {
-        let is_home = self.place == OpenScreen::Home;
-        self.app_mut()
-            .screens
-            .retain(|it| !is_home && !it.screen.is_dialog() && it.covered.is_none());
+        if self.place == OpenScreen::Home {
+            self.app_mut().screens.clear();
+        } else {
+            self.app_mut().screens.retain(|layer| !layer.belongs_to_run());
+        }
     }
 
     /// Lets the screen that is shown change itself. Returns `None` if there is none.
@@ -163,7 +190,7 @@ impl State {
         change: impl FnOnce(&mut dyn Screen, &Context<'_>) -> T,
     ) -> Option<T> {
         self.screen()?;
-        // The context borrows the stack, so the screen leaves it meanwhile.
+        // The context borrows the stack, so take the screen off the stack while it changes.
         let mut layer = self.app_mut().screens.pop()?;
         let result = change(&mut *layer.screen, &self.context());
         self.app_mut().screens.push(layer);
@@ -172,7 +199,9 @@ impl State {
 
     /// Carries out what the screen that is shown has asked for.
     pub(super) fn serve(&mut self, requests: Vec<Request>) {
-        if requests.iter().any(|it| matches!(it, Request::Open(_) | Request::Run(_))) {
+        let replaces_run =
+            requests.iter().any(|request| matches!(request, Request::Open(_) | Request::Run(_)));
+        if replaces_run {
             self.discard_run(|state| state.serve_all(requests));
         } else {
             self.serve_all(requests);
@@ -196,18 +225,15 @@ impl State {
                 Request::Inject(digit) => open_full_screen_pages::start_with_fault(self, digit),
                 // What was opened from a list returns to that list.
                 Request::Home if self.home.is_in_list() => self.place = OpenScreen::Home,
-                Request::Home => (self.place, self.home.selected) = (OpenScreen::Home, 0),
-                Request::Close => {
-                    let covered = self.app_mut().screens.pop().and_then(|layer| layer.covered);
-                    self.lab = self.lab.take().or(covered);
-                    if self.lab.is_none() && self.app().top().is_none() {
-                        self.place = OpenScreen::Home;
-                    }
-                    self.after_run_changed();
+                Request::Home => {
+                    self.place = OpenScreen::Home;
+                    self.home.selected = 0;
                 }
+                Request::Close => self.pop_screen(),
                 Request::Answer(answer) => {
-                    let lesson = self.lab.as_mut().and_then(|lab| lab.exercise_mut());
-                    lesson.into_iter().for_each(|lesson| lesson.record_answer(answer.clone()));
+                    if let Some(exercise) = self.lab.as_deref_mut().and_then(Lab::exercise_mut) {
+                        exercise.record_answer(answer);
+                    }
                     drive_lesson::step(self, Input::Next);
                 }
             }
@@ -219,14 +245,16 @@ impl State {
         if !self.is_covering() {
             self.app_mut().overlays.clear();
         }
-        let covered = self.over.replace(overlay);
-        self.app_mut().overlays.extend(covered);
+        if let Some(covered) = self.over.replace(overlay) {
+            self.app_mut().overlays.push(covered);
+        }
     }
 
     pub(super) fn ask(&mut self, prompt: Prompt) {
         self.set_overlay(Overlay::Prompt(prompt));
     }
 
+    /// Closes the open overlay, and reopens the one that it covered, if any.
     pub(super) fn close_overlay(&mut self) {
         self.app_mut().places = None;
         self.app_mut().help = None;
@@ -238,6 +266,7 @@ impl State {
         if self.is_covering() { self.app().overlays.first() } else { self.overlay() }
     }
 
+    /// Returns whether the open overlay is one that can lie over another.
     const fn is_covering(&self) -> bool {
         matches!(
             self.overlay(),

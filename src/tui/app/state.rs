@@ -108,7 +108,9 @@ impl State {
     /// Reads the progress of a lesson, and tells the user if a progress file could not be read.
     pub(crate) fn progress(&mut self, lesson: &str) -> crate::lessons::LessonProgress {
         let (progress, damage) = self.options.progress(lesson);
-        damage.into_iter().for_each(|it| self.say(it));
+        if let Some(message) = damage {
+            self.say(message);
+        }
         progress
     }
 
@@ -126,9 +128,12 @@ impl State {
     pub fn new(start: Start, options: Options) -> Result<State, KeysError> {
         let mut keymap = Keymap::default();
         keymap.spells_arrows = options.ascii;
-        let own = options.keys.as_ref();
-        let wrong = own.map_or(Vec::new(), |(file, text)| keymap.take(file, text));
+        let keymap_errors = match &options.keys {
+            Some((file, text)) => keymap.take(file, text),
+            None => Vec::new(),
+        };
         let theme = resolve_theme(&options, &options.theme);
+
         let mut state = State {
             place: OpenScreen::Home,
             lab: None,
@@ -150,23 +155,27 @@ impl State {
             suspend: false,
             options,
         };
+
         if let Some(notice) = state.options.notice.take() {
             state.say(notice);
         }
         controllers::load_user_lessons::read(&mut state);
-        state.report_keymap_errors(&wrong);
+        state.report_keymap_errors(&keymap_errors);
         state.open(start);
         Ok(state)
     }
 
     /// Reports errors in the user's keymap: the first on screen, the rest in the log.
-    fn report_keymap_errors(&mut self, wrong: &[KeysError]) {
-        let Some((first, rest)) = wrong.split_first() else { return };
-        for error in rest {
+    fn report_keymap_errors(&mut self, errors: &[KeysError]) {
+        let Some((first, others)) = errors.split_first() else { return };
+        if others.is_empty() {
+            return self.say(first.to_string());
+        }
+        // Every toast is logged, but only the last stays on screen.
+        for error in others {
             self.say(error.to_string());
         }
-        let more = format!(" ({} more in the log)", rest.len());
-        self.say(format!("{first}{}", if rest.is_empty() { "" } else { &more }));
+        self.say(format!("{first} ({} more in the log)", others.len()));
     }
 
     /// Returns whether keyboard input goes to a text field.
@@ -189,12 +198,13 @@ impl State {
         !self.options.no_mouse && !self.shows_token()
     }
 
-    /// Returns whether a key that the user has pressed without seeing this screen could pass over some
-    /// of it, such as a beat or a slide.
+    /// Returns whether a key that was typed ahead could skip part of this screen, such as a beat or
+    /// a slide, before the user has seen it.
     #[cfg(feature = "terminal")]
     pub(crate) fn keys_can_skip(&self) -> bool {
-        let is_free = matches!(self.front(), Front::Home | Front::Lab(_) | Front::Manual(_));
-        !is_free && !self.has_text_input()
+        let has_nothing_to_skip =
+            matches!(self.front(), Front::Home | Front::Lab(_) | Front::Manual(_));
+        !has_nothing_to_skip && !self.has_text_input()
     }
 
     /// Opens a run, or the home screen.
@@ -202,10 +212,8 @@ impl State {
         match start {
             Start::Home => self.place = OpenScreen::Home,
             Start::Lab { scenario, seed, name } => {
-                let homework = Payload::Homework
-                    .unwrap(&name)
-                    .and_then(|it| read_ron::<Homework>("", it).ok());
-                let name = homework.as_ref().map_or(name, |it| it.scenario.clone());
+                let homework = decode_homework(&name);
+                let name = homework.as_ref().map_or(name, |homework| homework.scenario.clone());
                 let mut lab = Lab::new(Session::new(*scenario, seed), name);
                 lab.homework = homework;
                 self.open_run(lab);
@@ -220,15 +228,17 @@ impl State {
                 self.open_run_paused(*session, name);
                 self.say(parted.to_string());
             }
-            Start::Talk(show) => {
-                let stop = show.stop;
-                self.show = Some(show);
+            Start::Talk(presenter) => {
+                let stop = presenter.stop;
+                self.show = Some(presenter);
                 controllers::navigate_talk::stand(self, stop);
             }
             Start::Lesson(name) => controllers::drive_lesson::open(self, &name),
             Start::Incident { incident, run } => {
                 self.open(*run);
-                self.lab.iter_mut().for_each(|lab| lab.show_as_incident(incident));
+                if let Some(lab) = &mut self.lab {
+                    lab.show_as_incident(incident);
+                }
             }
             Start::Review => controllers::run_spaced_review::open(self),
         }
@@ -265,16 +275,19 @@ impl State {
     /// Makes `lab` the open run and switches to its screen, closing any overlay.
     pub(crate) fn open_run(&mut self, mut lab: Lab) {
         lab.earlier_classes = self.lab.as_deref().map(Lab::injected_classes).unwrap_or_default();
-        // A restart keeps the exercise.
-        let before = self
-            .lab
-            .as_deref()
-            .filter(|it| self.is_in_lab() && it.session().scenario() == lab.session().scenario());
-        lab.homework = lab.homework.take().or_else(|| before?.homework.clone());
+
+        // A restart keeps the homework.
+        if lab.homework.is_none()
+            && let Some(previous) = self.visible_lab()
+            && previous.session().scenario() == lab.session().scenario()
+        {
+            lab.homework.clone_from(&previous.homework);
+        }
         if lab.homework.is_some() {
             lab.skip_to_first_response();
         }
         lab.cue_script();
+
         self.make_way_for_run();
         self.lab = Some(Box::new(lab));
         self.place = OpenScreen::Lab;
@@ -316,7 +329,12 @@ impl State {
 
     /// Returns the run that is on the screen.
     pub fn shown_lab(&mut self) -> Option<&mut Lab> {
-        self.lab.as_deref_mut().filter(|_| self.place == OpenScreen::Lab)
+        if self.is_in_lab() { self.lab.as_deref_mut() } else { None }
+    }
+
+    /// Like `shown_lab`, but read-only.
+    fn visible_lab(&self) -> Option<&Lab> {
+        if self.is_in_lab() { self.lab.as_deref() } else { None }
     }
 
     /// Returns whether there is work to do without user input, so that the event loop must tick.
@@ -326,31 +344,34 @@ impl State {
 
     /// Returns whether a full-screen page or a screen of the stack is computing its results.
     fn is_computing(&self) -> bool {
-        let is_board = matches!(self.overlay(), Some(Overlay::Board(board)) if board.is_busy());
-        is_board || self.screen().is_some_and(Screen::is_busy)
+        let is_board_busy =
+            matches!(self.overlay(), Some(Overlay::Board(board)) if board.is_busy());
+        is_board_busy || self.screen().is_some_and(Screen::is_busy)
     }
 
     /// Returns whether the home screen's cluster is visible, and may move.
     pub(super) fn shows_showcase(&self) -> bool {
-        let is_top = self.place == OpenScreen::Home && !self.home.is_in_list();
-        is_top && !self.has_overlay() && !self.options.reduced_motion
+        let is_on_home_page = self.place == OpenScreen::Home && !self.home.is_in_list();
+        is_on_home_page && !self.has_overlay() && !self.options.reduced_motion
     }
 
-    /// Returns whether the visible run advances without user input.
+    /// Returns whether anything on the screen advances without user input.
     fn is_playing(&self) -> bool {
-        self.is_in_lab() && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
+        self.visible_lab().is_some_and(Lab::is_busy)
             || self.screen().is_some_and(Screen::is_playing)
-            || self.shows_showcase()
-                && self.app().showcase.as_ref().is_some_and(Showcase::is_playing)
-            || self.presenter().is_some_and(|show| show.played_us.is_some())
+            || self.is_showcase_playing()
+            || self.presenter().is_some_and(|presenter| presenter.played_us.is_some())
+    }
+
+    fn is_showcase_playing(&self) -> bool {
+        self.shows_showcase() && self.app().showcase.as_ref().is_some_and(Showcase::is_playing)
     }
 
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is
     /// animated then, so a frame can spend longer on the computation.
     pub fn only_asks(&self) -> bool {
-        let is_in_lab = self.is_in_lab();
-        self.is_computing()
-            || is_in_lab && self.is_busy() && self.lab.as_ref().is_some_and(|lab| !lab.running)
+        let is_run_paused = self.visible_lab().is_some_and(|lab| !lab.running);
+        self.is_computing() || (is_run_paused && self.is_busy())
     }
 
     /// Switches to the named theme, or shows a message if it does not exist.
@@ -359,19 +380,19 @@ impl State {
             return self.say(format!("There is no theme `{name}`."));
         };
         self.theme = theme.with_names(self.scenario().map(Names::of).unwrap_or_default());
-        let Some(keep) = self.app().keep_theme else { return };
-        // A talk's theme suits the room, and a talk does not open with the saved one.
+
+        let Some(save_theme) = self.app().keep_theme else { return };
+        // A talk's theme is chosen for the room and is not saved. A talk ignores the saved theme.
         if self.is_presenting() {
             self.say(format!("Theme: {name}. To start a talk with it, add --theme {name}."));
-        } else if let Err(reason) = keep(name) {
+        } else if let Err(reason) = save_theme(name) {
             self.say(reason);
         }
     }
 
     /// Decides which screen is in front.
     pub(crate) fn front(&self) -> Front<'_> {
-        let lab = self.lab.as_deref().filter(|_| self.is_in_lab());
-        match (self.base_overlay(), self.screen(), lab) {
+        match (self.base_overlay(), self.screen(), self.visible_lab()) {
             (Some(Overlay::Board(board)), ..) => Front::Board(board),
             (Some(Overlay::Why), _, Some(lab)) => Front::Explanation(lab),
             (_, Some(screen), _) => Front::Screen(screen),
@@ -380,9 +401,15 @@ impl State {
         }
     }
 
+    /// Returns the whole area of the terminal.
+    pub(super) const fn window(&self) -> Rect {
+        let (width, height) = self.size;
+        Rect::new(0, 0, width, height)
+    }
+
     /// Returns the columns and rows that the screen in front may use.
     pub(super) fn screen_size(&self) -> (u16, u16) {
-        let window = Rect::new(0, 0, self.size.0, self.size.1);
+        let window = self.window();
         let area = Notice::of(self.front(), window).screen_area(window);
         (area.width, area.height)
     }
@@ -409,6 +436,12 @@ impl State {
             size: self.screen_size(),
         }
     }
+}
+
+/// Reads the homework that a run's name carries as a directive, if it does.
+fn decode_homework(name: &str) -> Option<Homework> {
+    let text = Payload::Homework.unwrap(name)?;
+    read_ron("", text).ok()
 }
 
 fn resolve_theme(options: &Options, name: &str) -> Option<Theme> {

@@ -52,12 +52,13 @@ impl State {
         command: Command,
         then: impl FnOnce(&mut State) + Send + Sync + 'static,
     ) {
-        // From the home screen, what is opened replaces the screens too.
+        // Anything that is opened from the home screen replaces the stack of screens too.
         let loses_screen = self.place == OpenScreen::Home && self.app().unsaved_work().is_some();
         if self.has_unsaved_run() || loses_screen { ask(self, command, then) } else { then(self) }
     }
 }
 
+/// Asks whether to discard the unsaved work, and calls `then` once the user agrees.
 pub(super) fn ask(
     state: &mut State,
     command: Command,
@@ -70,28 +71,40 @@ pub(super) fn ask(
 
 /// Takes a key as the answer to the open question about `action`.
 pub(super) fn answer(state: &mut State, action: Action, key: Key) {
-    let (pending, command) =
-        (state.app_mut().pending.take(), state.keymap.dialog_command(Scope::Lab, key));
-    let asked = pending.as_ref().map_or(action.into(), |it| it.command);
+    let pending = state.app_mut().pending.take();
+    let command = state.keymap.dialog_command(Scope::Lab, key);
     state.clear_overlay();
-    if command == Some(asked) || command == Some(Command::OPEN) || key.code == Code::Char('y') {
+
+    let asked_about = pending.as_ref().map_or(action.into(), |pending| pending.command);
+    let agrees = command == Some(asked_about)
+        || command == Some(Command::OPEN)
+        || key.code == Code::Char('y');
+    if agrees {
         match pending {
             Some(pending) => (pending.then)(state),
-            // Another program has opened the prompt.
+            // A user of the library has opened the prompt directly.
             None => super::update(state, action),
         }
     } else if command == Some(Action::Share.into()) && state.lab.is_some() {
-        // Only the run's own screen can save it.
-        state.place = OpenScreen::Lab;
-        if state.screen().is_some_and(Screen::is_dialog) {
-            state.serve(vec![Request::Close]);
-        }
-        if state.lab.as_deref().is_some_and(Lab::is_only_earlier_unsaved) {
-            while state.lab.as_deref().is_some_and(|lab| !lab.has_unsaved_actions()) {
-                state.lab = state.lab.as_deref_mut().and_then(Lab::take_earlier);
-            }
-            state.after_run_changed();
-        }
+        show_unsaved_run(state);
         super::update(state, Action::Share);
+    }
+}
+
+/// Brings the unsaved run to the front, because only its own screen can save it.
+fn show_unsaved_run(state: &mut State) {
+    state.place = OpenScreen::Lab;
+    if state.screen().is_some_and(Screen::is_dialog) {
+        state.serve(vec![Request::Close]);
+    }
+
+    // If the unsaved run is one that the open run has replaced, go back to it.
+    if state.lab.as_deref().is_some_and(Lab::is_only_earlier_unsaved) {
+        while let Some(lab) = &mut state.lab
+            && !lab.has_unsaved_actions()
+        {
+            state.lab = lab.take_earlier();
+        }
+        state.after_run_changed();
     }
 }
