@@ -1,18 +1,20 @@
 //! Draws one frame from the application state, without modifying it.
 
+use std::borrow::Cow;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Position, Rect};
 use ratatui::style::{Color, Style};
+use tui_input::Input;
 use unicode_width::UnicodeWidthStr;
 
 use super::small_window::Notice;
 use super::state::{Overlay, State};
 use crate::english;
-use crate::lessons::course::markup::Phrase;
 use crate::talks::audience_votes;
+use crate::talks::deck::Shown;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::Command;
-use crate::tui::input::command::NUDGES;
+use crate::tui::input::command::{Command, NUDGES};
 use crate::tui::lab::comparison_menu::unfinished_setting;
 use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::manual;
@@ -24,11 +26,10 @@ use crate::tui::overview::side_by_side;
 use crate::tui::screen_context::footer::Footer;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::screen::Offer;
-use crate::tui::screen_context::{Context, OpenScreen, key_hints, run_offers, with_run_view};
+use crate::tui::screen_context::{Context, key_hints, run_offers, with_run_view};
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
-use crate::tui::views::view_inputs::Drawn;
-use crate::tui::views::view_inputs::{Selection, ViewOptions};
+use crate::tui::views::view_inputs::{Drawn, Hit, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::cells;
 use crate::tui::widgets::drawing::{clear_area, put};
@@ -40,9 +41,10 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 use crate::tui::widgets::{key_row, menu, spans};
 use crate::tui::{boards, exercise, home, incident, overview, slide, views};
 
-/// The status message gets two rows instead of one if the screen is narrower than `.0` columns and
-/// at least `.1` rows tall.
-const MESSAGE_BREAKPOINTS: (u16, u16) = (110, 20);
+/// On a narrower screen, the status message gets two rows instead of one.
+const ONE_ROW_MESSAGE_WIDTH_MIN: u16 = 110;
+/// Minimum screen height for giving the status message that second row.
+const TWO_ROW_MESSAGE_HEIGHT_MIN: u16 = 20;
 /// Minimum screen height for showing the bar that lists the nine failure classes and their keys. It
 /// applies while the detail panes or the menu of fault variants is open.
 const CLASS_BAR_HEIGHT_MIN: u16 = 24;
@@ -59,15 +61,17 @@ pub(super) fn draw_with(state: &State, notice: Notice, area: Rect, buf: &mut Buf
         draw_too_small(&state.theme, area, buf);
         return drawn;
     }
-    if state.presenter().is_some_and(|show| show.is_blank) {
+    if state.presenter().is_some_and(|presenter| presenter.is_blank) {
         buf.set_style(area, Style::reset().bg(Color::Black));
         return drawn;
     }
+
     cells::paint(buf, area, state.theme.ink(StyleRole::Text));
     let context = state.context();
     let screen = notice.screen_area(area);
-    let rest = draw_homework(&context, screen, buf);
-    draw_front(state, &context, rest, buf, &mut drawn);
+    let below_homework = draw_homework(&context, screen, buf);
+    draw_front(state, &context, below_homework, buf, &mut drawn);
+
     // Nothing may follow the token, or a selection to the end of the window would include it.
     if state.shows_token() {
         draw_overlay(state, area, buf, &mut drawn);
@@ -103,13 +107,14 @@ fn draw_front(
             // Only a dialog leaves a run open behind it.
             if let Some(lab) = context.lab {
                 let front = Front::of_run(lab, context.presenter);
-                draw_front(state, &Context { front, ..*context }, area, buf, &mut Drawn::default());
+                let run_context = Context { front, ..*context };
+                draw_front(state, &run_context, area, buf, &mut Drawn::default());
             }
             screen.draw(context, area, buf, drawn);
         }
         Front::Explanation(lab) => explanation::draw(context, lab, area, buf, drawn),
-        Front::Exercise(lab, lesson) => {
-            _ = exercise::screen::draw(context, lab, lesson, area, buf, drawn);
+        Front::Exercise(lab, controller) => {
+            _ = exercise::screen::draw(context, lab, controller, area, buf, drawn);
         }
         Front::Manual(lab) => manual::draw(context, lab, area, buf, drawn),
         Front::Slide(..) if slide::shown(context).is_some() => {
@@ -117,27 +122,41 @@ fn draw_front(
         }
         // A title, the votes and the steps of an older talk are drawn by the run's own screen.
         Front::Slide(lab, _) | Front::Incident(lab) | Front::Lab(lab) => {
-            let controls = key_hints::run_controls(context, lab);
-            let buttons = if incident::is_shown(lab)
-                && incident::draw(lab, &controls, context.theme, area, buf)
-            {
-                controls.buttons(context.theme, area)
-            } else if !lab.details && overview::fits(area) {
-                with_run_view(context, lab, |run, options| {
-                    choose_overview::draw(lab, run, options, &controls, area, buf, &mut drawn.hits)
-                })
-            } else {
-                draw_details(state, lab, area, buf, drawn)
-            };
+            let buttons = draw_run(state, context, lab, area, buf, drawn);
             context.add_buttons(buttons, drawn);
         }
     }
 }
 
-/// Returns the rows for the footer and the status message.
+/// Draws a run as an incident, as the overview or as the detail panes. Returns where its keys are.
+fn draw_run(
+    state: &State,
+    context: &Context<'_>,
+    lab: &Lab,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) -> Vec<KeySpot> {
+    let controls = key_hints::run_controls(context, lab);
+    if incident::is_shown(lab) {
+        let is_drawn = incident::draw(lab, &controls, context.theme, area, buf);
+        if is_drawn {
+            return controls.buttons(context.theme, area);
+        }
+    }
+    if lab.details || !overview::fits(area) {
+        return draw_details(state, lab, area, buf, drawn);
+    }
+    with_run_view(context, lab, |run, options| {
+        choose_overview::draw(lab, run, options, &controls, area, buf, &mut drawn.hits)
+    })
+}
+
+/// Returns the number of rows for the footer and the status message.
 fn status_rows(state: &State, area: Rect) -> u16 {
-    let is_narrow = area.width < MESSAGE_BREAKPOINTS.0 && area.height >= MESSAGE_BREAKPOINTS.1;
-    let wanted = if is_narrow { 3 } else { 2 };
+    let has_two_row_message =
+        area.width < ONE_ROW_MESSAGE_WIDTH_MIN && area.height >= TWO_ROW_MESSAGE_HEIGHT_MIN;
+    let wanted = if has_two_row_message { 3 } else { 2 };
     // The entries of the home screen leave room at any height.
     if matches!(state.front(), Front::Home) {
         return wanted;
@@ -147,44 +166,44 @@ fn status_rows(state: &State, area: Rect) -> u16 {
 
 /// Draws the status message and the footer, with `gap` rows between them.
 fn draw_status(state: &State, gap: u16, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    let bottom = split_top(area, area.height - status_rows(state, area).max(1)).1;
+    let (_, bottom) = split_bottom(area, status_rows(state, area).max(1));
     draw_status_message(state, Rect { y: bottom.y - gap, ..bottom }, buf);
     if bottom.height > 1 {
-        page_footer(state).0.draw(&state.context(), bottom.inner(Margin::new(1, 0)), buf, drawn);
+        let context = state.context();
+        let footer = page_footer(&context, &page_offers(state, &context));
+        footer.draw(&context, bottom.inner(Margin::new(1, 0)), buf, drawn);
     }
 }
 
-/// Draws the task of an exercise above its run. Returns the rest.
+/// Draws the homework's task above its run, if there is one. Returns the area below it.
 fn draw_homework(context: &Context<'_>, area: Rect, buf: &mut Buffer) -> Rect {
     let is_covered = matches!(context.front, Front::Home | Front::Board(_) | Front::Explanation(_));
-    let lab = context.lab.filter(|_| !is_covered);
-    let Some((lab, homework)) = lab.and_then(|lab| Some((lab, lab.homework.as_ref()?))) else {
+    if is_covered {
         return area;
-    };
-    let (style, status) = if homework.shortfall(lab.session()).is_none() {
-        (
-            StyleRole::Contained,
-            format!("✓ SOLVED: {} hands it in.", context.keymap.key(Action::Share)),
-        )
-    } else {
-        (
-            StyleRole::Active,
-            format!("NOT SOLVED (up to {}).", english::count(homework.faults, "fault")),
-        )
-    };
-    let lines = spans::paragraph(
-        StyleRole::Text,
-        &format!("{status} {}", homework.task),
-        usize::from(area.width) - 2,
-    );
-    let (own, rest) =
-        split_top(area, (lines.len() as u16).min(area.height.saturating_sub(HEIGHT_MIN)));
-    let own = own.inner(Margin::new(1, 0));
-    draw_rows(&lines, own, &mut Canvas { buf, theme: context.theme, area });
-    if !own.is_empty() && status.width() <= own.width.into() {
-        put(buf, own, 0, &status, context.theme.ink(style));
     }
-    rest
+    let Some(lab) = context.lab else { return area };
+    let Some(homework) = &lab.homework else { return area };
+
+    let is_solved = homework.shortfall(lab.session()).is_none();
+    let status = if is_solved {
+        format!("✓ SOLVED: {} hands it in.", context.keymap.key(Action::Share))
+    } else {
+        format!("NOT SOLVED (up to {}).", english::count(homework.faults, "fault"))
+    };
+    let text = format!("{status} {}", homework.task);
+    let lines = spans::paragraph(StyleRole::Text, &text, usize::from(area.width) - 2);
+
+    let height = (lines.len() as u16).min(area.height.saturating_sub(HEIGHT_MIN));
+    let (top, below) = split_top(area, height);
+    let text_area = top.inner(Margin::new(1, 0));
+    draw_rows(&lines, text_area, &mut Canvas { buf, theme: context.theme, area });
+
+    // Draw the status again, in colour, unless it has been wrapped.
+    if !text_area.is_empty() && status.width() <= text_area.width.into() {
+        let style = if is_solved { StyleRole::Contained } else { StyleRole::Active };
+        put(buf, text_area, 0, &status, context.theme.ink(style));
+    }
+    below
 }
 
 fn draw_too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -195,28 +214,31 @@ fn draw_too_small(theme: &Theme, area: Rect, buf: &mut Buffer) {
 }
 
 fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    if !matches!(state.overlay(), None | Some(Overlay::Board(_) | Overlay::Why)) {
+    let Some(overlay) = state.overlay() else { return };
+    // These two are drawn as the screen in front. Any other overlay hides that screen's rows.
+    if !matches!(overlay, Overlay::Board(_) | Overlay::Why) {
         drawn.rows.clear();
     }
-    match state.overlay() {
-        None | Some(Overlay::Board(_) | Overlay::Why) => {}
-        Some(Overlay::Help(scroll)) => {
+    match overlay {
+        Overlay::Board(_) | Overlay::Why => {}
+        Overlay::Help(scroll) => {
             help::draw(&state.context(), state.app().help.as_ref(), *scroll, area, buf);
         }
-        Some(Overlay::Palette(palette)) => {
+        Overlay::Palette(palette) => {
             *drawn = Drawn::default();
             palette::draw(&state.context(), palette, area, buf, drawn);
         }
-        Some(Overlay::Glossary(lookup)) => lookup.draw(&state.theme, area, buf),
-        Some(Overlay::Share(shared)) => share_token::draw(&state.context(), shared, area, buf),
-        Some(Overlay::Prompt(prompt)) => draw_prompt(state, prompt, area, buf, drawn),
+        Overlay::Glossary(glossary) => glossary.draw(&state.theme, area, buf),
+        Overlay::Share(shared) => share_token::draw(&state.context(), shared, area, buf),
+        Overlay::Prompt(prompt) => draw_prompt(state, prompt, area, buf, drawn),
     }
 }
 
 /// Minimum height at which a narrow screen, such as a phone's, shows the diagram of a run.
 const PORTRAIT_HEIGHT_MIN: u16 = 30;
 
-/// Draws the detail panes, or what a screen shows that is too small for the overview.
+/// Draws the detail panes, with the status and the bar of failure classes below them. A screen that
+/// is too small for the overview shows this too. Returns where the bar's keys are.
 fn draw_details(
     state: &State,
     lab: &Lab,
@@ -224,180 +246,278 @@ fn draw_details(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Vec<KeySpot> {
-    let classes =
+    let class_rows =
         failure_class_keys::rows(&state.keymap, &lab.faults, &state.theme, area.width - 2);
-    let bar = if area.height >= CLASS_BAR_HEIGHT_MIN { classes.len() as u16 } else { 0 };
-    let (panes, hits) =
-        (split_top(area, area.height - status_rows(state, area) - bar).0, &mut drawn.hits);
-    with_run_view(&state.context(), lab, |moment, options| {
-        if !lab.zoomed && !lab.details && panes.height >= PORTRAIT_HEIGHT_MIN {
-            return side_by_side::alone(&moment, options, lab.picture, panes, buf, hits);
-        }
-        // Without a selection, the inspector shows the leader, unless another node is the target.
-        let default = lab.aimed().filter(|it| Some(*it) != lab.leader() && lab.event.is_none());
-        let target = match (options.target, default) {
-            (Selection::Nothing, Some(node)) => Selection::Member(node),
-            (target, _) => target,
-        };
-        let zoomed = lab.zoomed.then_some(lab.focus);
-        let details = Details { run: &moment, blames: lab.attribution.blames(), zoomed };
-        details.draw(&ViewOptions { target, ..options.clone() }, panes, buf, hits);
-    });
+    let bar_height = if area.height >= CLASS_BAR_HEIGHT_MIN { class_rows.len() as u16 } else { 0 };
+    let (panes, _) = split_top(area, area.height - status_rows(state, area) - bar_height);
+    draw_panes(&state.context(), lab, panes, buf, &mut drawn.hits);
+
     // On a very short terminal, the message covers the panes' last row.
-    clear_area(&state.theme, split_top(area, panes.height.min(area.height - 1)).1, buf);
-    draw_status(state, bar, area, buf, drawn);
-    let at = Rect::new(area.x + 1, area.bottom() - 1 - bar, area.width - 2, bar);
-    key_row::draw(&classes, at, buf)
+    let (_, below_panes) = split_top(area, panes.height.min(area.height - 1));
+    clear_area(&state.theme, below_panes, buf);
+    draw_status(state, bar_height, area, buf, drawn);
+
+    let bar = Rect::new(area.x + 1, area.bottom() - 1 - bar_height, area.width - 2, bar_height);
+    key_row::draw(&class_rows, bar, buf)
+}
+
+/// Draws the detail panes, or the run's diagram if the screen is tall and the user has not asked
+/// for the panes.
+fn draw_panes(context: &Context<'_>, lab: &Lab, area: Rect, buf: &mut Buffer, hits: &mut Vec<Hit>) {
+    let shows_diagram = !lab.zoomed && !lab.details && area.height >= PORTRAIT_HEIGHT_MIN;
+    with_run_view(context, lab, |run, options| {
+        if shows_diagram {
+            return side_by_side::alone(&run, options, lab.picture, area, buf, hits);
+        }
+        let target = inspected_target(lab, options.target);
+        let zoomed = lab.zoomed.then_some(lab.focus);
+        let details = Details { run: &run, blames: lab.attribution.blames(), zoomed };
+        details.draw(&ViewOptions { target, ..options.clone() }, area, buf, hits);
+    });
+}
+
+/// Without a selection, the inspector shows the leader, unless another node is the fault target.
+fn inspected_target(lab: &Lab, selection: Selection) -> Selection {
+    if selection == Selection::Nothing
+        && lab.event.is_none()
+        && let Some(target) = lab.aimed()
+        && Some(target) != lab.leader()
+    {
+        return Selection::Member(target);
+    }
+    selection
 }
 
 /// Draws the toast or the run's latest status message. Leaves the last row to the footer if the
 /// area has more than one.
 fn draw_status_message(state: &State, area: Rect, buf: &mut Buffer) {
     let theme = &state.theme;
+    let width = usize::from(area.width);
     let rows = area.height.saturating_sub(1).max(1);
     let is_page = matches!(state.front(), Front::Home | Front::Board(_));
-    let message = match (&state.toast, &state.lab) {
-        (Some(toast), _) => Some((toast.text.as_str(), StyleRole::Accent)),
-        // The events have the same news, so it can be left out instead of being cut.
-        (None, Some(lab)) if !is_page => {
-            Some((lab.status_line().text.as_str(), lab.status_line().ink)).filter(|(text, _)| {
-                wrapped(&theme.tell(*text), area.width.into()).len() <= rows.into()
-            })
-        }
-        _ => None,
+    let (text, style) = match (&state.toast, &state.lab) {
+        (Some(toast), _) => (toast.text.as_str(), StyleRole::Accent),
+        (None, Some(lab)) if !is_page => (lab.status_line().text.as_str(), lab.status_line().ink),
+        _ => return,
     };
-    if let Some((text, style)) = message {
-        clear_area(&state.theme, area, buf);
-        let width = usize::from(area.width);
-        let mut lines = wrapped(&theme.tell(text), width);
-        let last = lines.split_off(lines.len().min(usize::from(rows) - 1)).join(" ");
-        lines.push(clip(&last, width).into_owned());
-        for (row, line) in (0..rows).zip(&lines) {
-            put(buf, area, row, line, theme.ink(style));
-        }
+
+    // The events pane repeats the run's status, so that can be left out instead of being cut.
+    let mut lines = wrapped(&theme.tell(text), width);
+    if lines.len() > usize::from(rows) && state.toast.is_none() {
+        return;
+    }
+
+    // The last row gets all the remaining text, clipped.
+    let last_row = lines.len().min(usize::from(rows) - 1);
+    let remainder = lines.split_off(last_row).join(" ");
+    lines.push(clip(&remainder, width).into_owned());
+
+    clear_area(theme, area, buf);
+    for (row, line) in (0..rows).zip(&lines) {
+        put(buf, area, row, line, theme.ink(style));
     }
 }
 
 /// Returns the key hints that the footer has room for, as (keys, label).
 pub fn footer(state: &State) -> Vec<(String, &'static str)> {
-    let (footer, own) = page_footer(state);
-    let offers = [own, state.context().common_offers()].concat();
-    let fixed = |(key, label)| Some((key, offers.iter().find(|it| it.label == label)?.label));
-    footer.row(state.size.0.saturating_sub(2).into()).into_iter().filter_map(fixed).collect()
+    let context = state.context();
+    let mut offers = page_offers(state, &context);
+    let width = state.window().width.saturating_sub(2);
+    let visible = page_footer(&context, &offers).row(width.into());
+
+    // A hint owns its label, so take the `'static` one from the offer that it was made from.
+    offers.extend(context.common_offers());
+    let mut hints = Vec::new();
+    for (keys, label) in visible {
+        if let Some(offer) = offers.iter().find(|offer| offer.label == label) {
+            hints.push((keys, offer.label));
+        }
+    }
+    hints
 }
 
 /// The number of a page's own keys that get room before the common ones.
 const NEEDED_KEYS: usize = 2;
 
-/// Returns the footer of the home screen, a board or the detail panes, and its own keys.
-fn page_footer(state: &State) -> (Footer, Vec<Offer>) {
-    let context = state.context();
-    let (mut offers, needed) = match context.front {
-        Front::Home => (home::offers(&state.home, &context), usize::MAX),
+/// Lists the commands of the home screen, a board or the detail panes that work now.
+fn page_offers(state: &State, context: &Context<'_>) -> Vec<Offer> {
+    let mut offers = match context.front {
+        Front::Home => home::offers(&state.home, context),
         Front::Lab(lab) | Front::Slide(lab, _) | Front::Exercise(lab, _) => {
-            (run_offers::of_details(lab), NEEDED_KEYS)
+            run_offers::of_details(lab)
         }
-        _ => (context.own_offers(), NEEDED_KEYS),
+        _ => context.own_offers(),
     };
-    offers.retain(|it| context.refusal(it.commands[0]).is_none());
-    let (needed, optional) = offers.split_at(offers.len().min(needed));
-    (Footer::new(&context, context.key_hints(needed), context.key_hints(optional)), offers)
+    offers.retain(|offer| context.refusal(offer.commands[0]).is_none());
+    offers
+}
+
+/// Makes the footer for a page's offers. On the home screen, all of them get room first.
+fn page_footer(context: &Context<'_>, offers: &[Offer]) -> Footer {
+    let needed_count = match context.front {
+        Front::Home => offers.len(),
+        _ => offers.len().min(NEEDED_KEYS),
+    };
+    let (needed, optional) = offers.split_at(needed_count);
+    Footer::new(context, context.key_hints(needed), context.key_hints(optional))
 }
 
 fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    let theme = &state.theme;
-    let mut prose = Prose::new(theme, area.width);
     match prompt {
         Prompt::Variant(digit) => {
             let menu = (*digit, state.app().variant_index);
             fault_variant_menu::draw(&state.context(), menu, area, buf, drawn);
         }
-        Prompt::Text { ask, input, wrong } => {
-            let style = if wrong.is_some() { StyleRole::Error } else { StyleRole::Accent };
-            let incident = state.lab.as_ref().and_then(|lab| lab.incident.shown());
-            let period = incident
-                .filter(|_| *ask == Ask::Time)
-                .map(|player| player.incident.describe_period());
-            let in_utc = period.map(|period| format!("Go to which time? From {period}."));
-            let answers =
-                state.presenter().filter(|_| *ask == Ask::Hands).map(|s| s.answer_count());
-            let question = in_utc.or(answers.map(audience_votes::prompt));
-            prose.add_paragraph(
-                0,
-                style,
-                wrong.as_deref().or(question.as_deref()).unwrap_or(ask.question()),
-            );
-            prose.add_paragraph(0, StyleRole::Accent, ">");
-            draw_at_bottom(state, prose, area, buf);
-            let line =
-                Rect { x: area.x + 2, y: area.bottom() - 1, width: area.width - 2, height: 1 };
-            let width = usize::from(line.width) - 1;
-            let scroll = input.visual_scroll(width);
-            let typed = input.value().chars().skip(scroll);
-            // Show audience vote counts as dots while the speaker types them, so that the audience
-            // cannot see how others voted.
-            let typed: String = match ask {
-                Ask::Hands => typed.map(|c| if c == ' ' { c } else { '•' }).collect(),
-                _ => typed.collect(),
-            };
-            put(buf, line, 0, &typed, theme.ink(StyleRole::Text));
-            let cursor = input.visual_cursor().saturating_sub(scroll).min(width) as u16;
-            drawn.cursor = Some(Position::new(line.x + cursor, line.y));
+        Prompt::Text { ask, input, wrong: error } => {
+            draw_question(state, *ask, error.as_deref(), area, buf);
+            drawn.cursor = Some(draw_typed_text(&state.theme, *ask, input, area, buf));
         }
-        Prompt::Leave(action) => {
-            let (asks, how) = leave_question(state, *action);
-            prose.add_paragraph(0, StyleRole::Accent, asks);
-            let keys = key_row::wrap(Row::new(theme), &how, area.width.into());
-            clear_area(theme, split_bottom(area, keys.len() as u16).1, buf);
-            draw_at_bottom(state, prose, state.context().draw_keys(&keys, area, buf, drawn), buf);
-        }
+        Prompt::Leave(action) => draw_leave_prompt(state, *action, area, buf, drawn),
         Prompt::Branch { .. } | Prompt::Other { .. } => {
-            let Some((title, items, selected)) = prompt.list(&state.app().comparison_groups) else {
-                return;
-            };
-            let search = state.context().hints().name(Command::PALETTE);
-            let nudges = NUDGES.map(|key| state.context().hints().name(key)).join(" ");
-            let note = match prompt {
-                Prompt::Other { items, .. }
-                    if !nudges.trim().is_empty()
-                        && items.get(selected).and_then(unfinished_setting).is_some() =>
-                {
-                    format!(" {nudges} make it smaller or larger, Enter asks for a value ")
-                }
-                Prompt::Other { .. } if !search.is_empty() => {
-                    format!(" {search} changes any other setting ")
-                }
-                _ => String::new(),
-            };
-            let rows = menu::draw(theme, (title, &items, selected), &note, area, buf);
-            *drawn = Drawn { rows, ..Drawn::default() };
+            draw_list_prompt(state, prompt, area, buf, drawn);
         }
     }
 }
 
-/// Says what is at stake if `action` is carried out, and names the keys that answer.
-fn leave_question(state: &State, action: Action) -> (&'static str, Vec<KeyHint>) {
-    let [agree, save] = [action, Action::Share].map(|action| state.keymap.key(action));
-    let does = if action == Action::Quit { "quit" } else { "discard it and continue" };
-    let keys = [(agree, does), (save, "save the run"), ("Esc".to_owned(), "cancel")];
-    let [agree, save, cancel] = keys.map(|(key, label)| (key, label.to_owned()));
-    let asks = match (state.place, state.app().unsaved_work()) {
-        _ if state.is_presenting() && action == Action::Quit => "End the talk?",
-        (_, Some(work)) if !state.has_unsaved_run() => return (work, vec![agree, cancel]),
-        _ if state.lab.as_ref().is_some_and(|lab| lab.is_only_earlier_unsaved()) => {
-            "The run from before the change isn't saved yet."
+/// Draws a text prompt's question, or the error in its last answer, and a `>` in the last row.
+fn draw_question(state: &State, ask: Ask, error: Option<&str>, area: Rect, buf: &mut Buffer) {
+    let mut prose = Prose::new(&state.theme, area.width);
+    match error {
+        Some(error) => prose.add_paragraph(0, StyleRole::Error, error),
+        None => prose.add_paragraph(0, StyleRole::Accent, &question(state, ask)),
+    }
+    prose.add_paragraph(0, StyleRole::Accent, ">");
+    draw_at_bottom(state, prose, area, buf);
+}
+
+/// Returns a text prompt's question, adapted to the open incident or talk.
+fn question(state: &State, ask: Ask) -> Cow<'static, str> {
+    let player = state.lab.as_ref().and_then(|lab| lab.incident.shown());
+    match ask {
+        Ask::Time if let Some(player) = player => {
+            format!("Go to which time? From {}.", player.incident.describe_period()).into()
         }
-        (OpenScreen::Home, _) => "The open run isn't saved yet.",
-        (OpenScreen::Lab, _) => "This run isn't saved yet.",
+        Ask::Hands if let Some(presenter) = state.presenter() => {
+            audience_votes::prompt(presenter.answer_count()).into()
+        }
+        _ => ask.question().into(),
+    }
+}
+
+/// Draws what the user has typed after the `>` in the last row. Returns the cursor's position.
+fn draw_typed_text(
+    theme: &Theme,
+    ask: Ask,
+    input: &Input,
+    area: Rect,
+    buf: &mut Buffer,
+) -> Position {
+    let line = Rect { x: area.x + 2, y: area.bottom() - 1, width: area.width - 2, height: 1 };
+    let width = usize::from(line.width) - 1;
+    let scroll = input.visual_scroll(width);
+
+    // Show audience vote counts as dots while the speaker types them, so that the audience cannot
+    // see how others voted.
+    let visible = input.value().chars().skip(scroll);
+    let text: String = match ask {
+        Ask::Hands => visible.map(|c| if c == ' ' { c } else { '•' }).collect(),
+        _ => visible.collect(),
     };
-    (asks, vec![agree, save, cancel])
+    put(buf, line, 0, &text, theme.ink(StyleRole::Text));
+
+    let cursor = input.visual_cursor().saturating_sub(scroll).min(width) as u16;
+    Position::new(line.x + cursor, line.y)
+}
+
+/// Draws the menu of branches or of comparisons.
+fn draw_list_prompt(
+    state: &State,
+    prompt: &Prompt,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
+    let Some((title, items, selected)) = prompt.list(&state.app().comparison_groups) else {
+        return;
+    };
+    let note = comparison_note(&state.context(), prompt, selected).unwrap_or_default();
+    let rows = menu::draw(&state.theme, (title, &items, selected), &note, area, buf);
+    *drawn = Drawn { rows, ..Drawn::default() };
+}
+
+/// Returns the note on the menu of comparisons, which names the keys that change a setting.
+fn comparison_note(context: &Context<'_>, prompt: &Prompt, selected: usize) -> Option<String> {
+    let Prompt::Other { items, .. } = prompt else { return None };
+
+    let needs_value = items.get(selected).and_then(unfinished_setting).is_some();
+    let nudge_keys = NUDGES.map(|command| context.hints().name(command)).join(" ");
+    if needs_value && !nudge_keys.trim().is_empty() {
+        return Some(format!(" {nudge_keys} make it smaller or larger, Enter asks for a value "));
+    }
+
+    let search_key = context.hints().name(Command::PALETTE);
+    if search_key.is_empty() {
+        return None;
+    }
+    Some(format!(" {search_key} changes any other setting "))
+}
+
+fn draw_leave_prompt(
+    state: &State,
+    action: Action,
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
+    let theme = &state.theme;
+    let question = leave_question(state, action);
+
+    let key_rows = key_row::wrap(Row::new(theme), &question.answers, area.width.into());
+    let (_, keys_area) = split_bottom(area, key_rows.len() as u16);
+    clear_area(theme, keys_area, buf);
+    let above_keys = state.context().draw_keys(&key_rows, area, buf, drawn);
+
+    let mut prose = Prose::new(theme, area.width);
+    prose.add_paragraph(0, StyleRole::Accent, question.text);
+    draw_at_bottom(state, prose, above_keys, buf);
+}
+
+struct LeaveQuestion {
+    text: &'static str,
+    answers: Vec<KeyHint>,
+}
+
+/// Says what is at stake if `action` is carried out, and names the keys that answer.
+fn leave_question(state: &State, action: Action) -> LeaveQuestion {
+    let is_quit = action == Action::Quit;
+    let agree_label = if is_quit { "quit" } else { "discard it and continue" };
+    let agree = (state.keymap.key(action), agree_label.to_owned());
+    let save = (state.keymap.key(Action::Share), "save the run".to_owned());
+    let cancel = ("Esc".to_owned(), "cancel".to_owned());
+
+    if is_quit && state.is_presenting() {
+        return LeaveQuestion { text: "End the talk?", answers: vec![agree, save, cancel] };
+    }
+    if let Some(text) = state.app().unsaved_work()
+        && !state.has_unsaved_run()
+    {
+        return LeaveQuestion { text, answers: vec![agree, cancel] };
+    }
+    let text = if state.lab.as_deref().is_some_and(Lab::is_only_earlier_unsaved) {
+        "The run from before the change isn't saved yet."
+    } else if state.is_in_lab() {
+        "This run isn't saved yet."
+    } else {
+        "The open run isn't saved yet."
+    };
+    LeaveQuestion { text, answers: vec![agree, save, cancel] }
 }
 
 /// Draws `prose` at the bottom of `area`, clearing the rows that it covers.
 fn draw_at_bottom(state: &State, prose: Prose<'_>, area: Rect, buf: &mut Buffer) {
-    let place = split_bottom(area, prose.height()).1;
-    clear_area(&state.theme, place, buf);
-    prose.draw(place, buf);
+    let (_, bottom) = split_bottom(area, prose.height());
+    clear_area(&state.theme, bottom, buf);
+    prose.draw(bottom, buf);
 }
 
 /// Returns text for screen readers: the current toast, or the main statement of the screen in front.
@@ -405,27 +525,38 @@ pub fn aloud(state: &State) -> String {
     let context = state.context();
     let text = match context.front {
         _ if let Some(toast) = context.toast => toast.to_owned(),
-        Front::Board(_) => context
-            .own_offers()
-            .iter()
-            .map(|it| format!("{}: {} ", context.hints().hint(&it.commands), it.says))
-            .collect::<Vec<_>>()
-            .concat(),
-        Front::Explanation(lab) if let Some(place) = lab.selected_sentence() => {
-            lab.sentences()[place].text.to_owned()
+        Front::Board(_) => describe_keys(&context),
+        Front::Explanation(lab) if let Some(index) = lab.selected_sentence() => {
+            lab.sentences()[index].text.to_owned()
         }
         Front::Incident(lab) => incident::headline(lab).unwrap_or_default(),
         Front::Home => home::selected_description(&state.home, &context),
         Front::Screen(screen) => screen.aloud(),
-        Front::Exercise(_, lesson) => lesson.page.plain(),
+        Front::Exercise(_, exercise) => exercise.page.plain(),
         Front::Manual(lab) => manual::caption(lab),
-        Front::Slide(..) if let Some((_, slide)) = slide::shown(&context) => {
-            let texts = [&slide.sentence].into_iter().chain(&slide.question).map(Phrase::plain);
-            texts.chain([slide.picture().describe()]).collect::<Vec<_>>().join(" ")
-        }
+        Front::Slide(..) if let Some((_, slide)) = slide::shown(&context) => describe_slide(slide),
         Front::Explanation(lab) | Front::Slide(lab, _) | Front::Lab(lab) => {
             lab.status_line().text.clone()
         }
     };
     state.theme.tell(text).into_owned()
+}
+
+/// Lists the keys of the screen in front, each with what it does.
+fn describe_keys(context: &Context<'_>) -> String {
+    let mut descriptions = Vec::new();
+    for offer in context.own_offers() {
+        let keys = context.hints().hint(&offer.commands);
+        descriptions.push(format!("{keys}: {} ", offer.says));
+    }
+    descriptions.concat()
+}
+
+fn describe_slide(slide: &Shown) -> String {
+    let mut parts = vec![slide.sentence.plain()];
+    if let Some(question) = &slide.question {
+        parts.push(question.plain());
+    }
+    parts.push(slide.picture().describe());
+    parts.join(" ")
 }

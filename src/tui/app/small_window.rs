@@ -31,32 +31,22 @@ pub(super) enum Notice {
 
 impl Notice {
     pub fn of(front: Front<'_>, window: Rect) -> Notice {
-        if !CAN_ENLARGE || window.width >= FULL_WIDTH && window.height >= FULL_HEIGHT {
-            return Notice::Hidden;
+        let is_large_enough = window.width >= FULL_WIDTH && window.height >= FULL_HEIGHT;
+        if is_large_enough || !CAN_ENLARGE {
+            Notice::Hidden
+        } else if needs_every_row(front, window) {
+            Notice::OverTitle
+        } else {
+            Notice::BelowScreen
         }
-        let is_wide = window.width >= overview::LEAST.0;
-        let needs_every_row = match front {
-            // Its first row offers to resume a run.
-            Front::Home => window.height < HEIGHT_MIN,
-            // Its first row has the time of day, which a narrow title has no room to keep.
-            Front::Incident(_) => {
-                window.height < HEIGHT_MIN || is_wide && window.height == incident::STORY_HEIGHT_MIN
-            }
-            _ if window.height <= HEIGHT_MIN => true,
-            Front::Lab(_) | Front::Board(_) | Front::Slide(..)
-                if window.height <= FOOTER_HEIGHT_MIN =>
-            {
-                true
-            }
-            Front::Lab(_) => is_wide && window.height == overview::LEAST.1,
-            _ => false,
-        };
-        if needs_every_row { Notice::OverTitle } else { Notice::BelowScreen }
     }
 
     /// Returns the part of the window that is left for the screen and its overlays.
     pub fn screen_area(self, window: Rect) -> Rect {
-        Rect { height: window.height - u16::from(self == Notice::BelowScreen), ..window }
+        match self {
+            Notice::BelowScreen => Rect { height: window.height - 1, ..window },
+            Notice::Hidden | Notice::OverTitle => window,
+        }
     }
 
     pub fn draw(self, theme: &Theme, window: Rect, buf: &mut Buffer) {
@@ -76,6 +66,25 @@ impl Notice {
             }
         }
         put(buf, line, 0, &text, theme.ink(StyleRole::Selection));
+    }
+}
+
+/// Returns whether a screen would lose its picture or its keys if it gave up a row of the window.
+fn needs_every_row(front: Front<'_>, window: Rect) -> bool {
+    let (overview_width_min, overview_height_min) = overview::LEAST;
+    let is_wide = window.width >= overview_width_min;
+    let height = window.height;
+    match front {
+        // Avoid covering its first row, which offers to resume a run.
+        Front::Home => height < HEIGHT_MIN,
+        // Avoid covering its first row, which has the time of day. A narrow title has no room for
+        // both that and the notice.
+        Front::Incident(_) => {
+            height < HEIGHT_MIN || (is_wide && height == incident::STORY_HEIGHT_MIN)
+        }
+        Front::Lab(_) => height <= FOOTER_HEIGHT_MIN || (is_wide && height == overview_height_min),
+        Front::Board(_) | Front::Slide(..) => height <= FOOTER_HEIGHT_MIN,
+        _ => height <= HEIGHT_MIN,
     }
 }
 

@@ -10,7 +10,7 @@ use crate::tui::input::command::{Command, LEFT_RIGHT, Scope};
 use crate::tui::input::keymap::{Keymap, parse};
 use crate::tui::input::{Key, action};
 use crate::tui::lab::Lab;
-use crate::tui::lab::lesson_controller::command_for;
+use crate::tui::lab::lesson_controller::{LessonController, command_for};
 use crate::tui::overlays::modal_prompts::Prompt;
 use crate::tui::screen_context::front::Front;
 use crate::tui::screen_context::{Context, key_hints, run_offers, screen};
@@ -38,6 +38,9 @@ impl Button {
 /// Keys for choosing from a list.
 const LIST_BUTTONS: [(&str, &str); 3] = [("up", "move"), ("down", "move"), ("enter", "choose")];
 
+/// Keys for scrolling a text.
+const SCROLL_BUTTONS: [(&str, &str); 2] = [("pageup", "scroll"), ("pagedown", "scroll")];
+
 /// The lab's commands that have a button even while the footer leaves them out.
 const LAB_BUTTONS: [(Command, &str); 12] = [
     (Command::LabExperiment, "experiment"),
@@ -56,98 +59,121 @@ const LAB_BUTTONS: [(Command, &str); 12] = [
 
 /// Returns an on-screen button for each key that the user can press on the current screen.
 pub fn of(state: &State) -> Vec<Button> {
-    let named = |keys: &[(&str, &str)]| -> Vec<Button> {
-        keys.iter().map(|(key, does)| Button::new(*key, *does)).collect()
-    };
-    let does = |action, label| Button::new(state.keymap.key(action), label);
     let mut buttons = match state.overlay() {
         None | Some(Overlay::Board(_)) => screen_buttons(state),
-        Some(Overlay::Help(_) | Overlay::Glossary(_)) => {
-            named(&[("pageup", "scroll"), ("pagedown", "scroll")])
-        }
+        Some(Overlay::Help(_) | Overlay::Glossary(_)) => fixed_buttons(&SCROLL_BUTTONS),
         Some(Overlay::Why) => vec![
-            does(Action::Move(Arrow::Up), "up"),
-            does(Action::Move(Arrow::Down), "down"),
-            does(Action::NextPane, "page"),
-            does(Action::Details, "counts"),
-            does(Action::Remedy, "fix"),
+            action_button(state, Action::Move(Arrow::Up), "up"),
+            action_button(state, Action::Move(Arrow::Down), "down"),
+            action_button(state, Action::NextPane, "page"),
+            action_button(state, Action::Details, "counts"),
+            action_button(state, Action::Remedy, "fix"),
         ],
         Some(Overlay::Share(_)) => Vec::new(),
-        Some(Overlay::Palette(_)) => named(&LIST_BUTTONS),
-        Some(Overlay::Prompt(prompt)) => match prompt {
-            Prompt::Branch { .. } | Prompt::Other { .. } => named(&LIST_BUTTONS),
-            Prompt::Text { .. } => named(&[("enter", "confirm")]),
-            Prompt::Leave(wanted) => vec![does(*wanted, "confirm"), does(Action::Share, "save")],
-            Prompt::Variant(digit) => {
-                let variants = action::menu_variants(*digit, state.scenario()).map(|(_, it)| it);
-                variants.map(|variant| Button::new(variant.letter, variant.title())).collect()
-            }
-        },
+        Some(Overlay::Palette(_)) => fixed_buttons(&LIST_BUTTONS),
+        Some(Overlay::Prompt(prompt)) => prompt_buttons(state, prompt),
     };
     if !matches!(state.overlay(), None | Some(Overlay::Board(_))) {
         buttons.push(Button::new("esc", "back"));
     }
+    // The user's keymap may leave a command without a key.
     buttons.retain(|button| !button.key.is_empty());
     buttons
 }
 
-/// Returns a button for each command of these offers.
+/// Creates a button for each (key, label).
+fn fixed_buttons(keys: &[(&str, &str)]) -> Vec<Button> {
+    keys.iter().map(|(key, label)| Button::new(*key, *label)).collect()
+}
+
+fn action_button(state: &State, action: Action, label: &str) -> Button {
+    Button::new(state.keymap.key(action), label)
+}
+
+fn prompt_buttons(state: &State, prompt: &Prompt) -> Vec<Button> {
+    match prompt {
+        Prompt::Branch { .. } | Prompt::Other { .. } => fixed_buttons(&LIST_BUTTONS),
+        Prompt::Text { .. } => vec![Button::new("enter", "confirm")],
+        Prompt::Leave(action) => vec![
+            action_button(state, *action, "confirm"),
+            action_button(state, Action::Share, "save"),
+        ],
+        Prompt::Variant(digit) => action::menu_variants(*digit, state.scenario())
+            .map(|(_, variant)| Button::new(variant.letter, variant.title()))
+            .collect(),
+    }
+}
+
+/// Returns a button for each command of those offers that work now.
 fn offered_buttons(context: &Context<'_>, offers: &[screen::Offer]) -> Vec<Button> {
     let mut buttons = Vec::new();
-    for offer in offers.iter().filter(|it| context.works(it)) {
-        for command in offer.commands.iter().copied() {
-            let class = match command {
-                // In a lesson, a digit is the number of a choice.
-                Command::Action(Action::Class(digit)) if context.front.scope() != Scope::Course => {
-                    action::classes(digit).next()
-                }
-                _ => None,
-            };
-            let label = class.map_or(offer.label, |class| class.title());
+    for offer in offers.iter().filter(|offer| context.works(offer)) {
+        for &command in &offer.commands {
+            let label = class_title(context, command).unwrap_or(offer.label);
             buttons.push(Button::new(context.hints().notation(command), label));
         }
     }
     buttons
 }
 
+/// Returns the title of the failure class that a command injects, if it injects one.
+fn class_title(context: &Context<'_>, command: Command) -> Option<&'static str> {
+    let Command::Action(Action::Class(digit)) = command else { return None };
+    // In a lesson, a digit is the number of a choice.
+    if context.front.scope() == Scope::Course {
+        return None;
+    }
+    Some(action::classes(digit).next()?.title())
+}
+
 /// Returns buttons for the keys of the screen in front, and then for the common ones.
 fn screen_buttons(state: &State) -> Vec<Button> {
     let context = state.context();
-    let offered = |offers: Vec<screen::Offer>| offered_buttons(&context, &offers);
     let mut buttons = match context.front {
-        Front::Home => offered(home::offers(&state.home, &context)),
+        Front::Home => offered_buttons(&context, &home::offers(&state.home, &context)),
         Front::Board(_) | Front::Screen(_) | Front::Manual(_) | Front::Explanation(_) => {
-            offered(context.own_offers())
+            offered_buttons(&context, &context.own_offers())
         }
         Front::Incident(lab) if context.presenter.is_none() => {
-            offered(run_offers::of_incident(lab))
+            offered_buttons(&context, &run_offers::of_incident(lab))
         }
-        Front::Exercise(lab, lesson) => {
-            let offers = lesson.page.offers.iter();
-            let mut buttons: Vec<Button> =
-                offers.flat_map(|offer| buttons_for_offer(&state.keymap, offer)).collect();
-            if controllers::drive_lesson::hidden_rows(state) > 0 {
-                buttons.extend(["pageup", "pagedown"].map(|key| Button::new(key, "scroll")));
-            }
-            buttons.extend(if lesson.waits() { Vec::new() } else { run_buttons(state, lab) });
-            buttons
-        }
+        Front::Exercise(lab, exercise) => exercise_buttons(state, lab, exercise),
         Front::Lab(lab) if lab.details => {
-            injectable_classes(state).chain(offered(run_offers::of_details(lab))).collect()
+            let pane_buttons = offered_buttons(&context, &run_offers::of_details(lab));
+            injectable_classes(state).chain(pane_buttons).collect()
         }
         Front::Slide(lab, _) | Front::Incident(lab) | Front::Lab(lab) => run_buttons(state, lab),
     };
-    for button in offered(context.common_offers()) {
-        if buttons.iter().all(|known| Button::pressed(&known.key) != Button::pressed(&button.key)) {
+
+    for button in offered_buttons(&context, &context.common_offers()) {
+        let key = Button::pressed(&button.key);
+        let has_button = buttons.iter().any(|known| Button::pressed(&known.key) == key);
+        if !has_button {
             buttons.push(button);
         }
     }
     buttons
 }
 
+/// Returns buttons for an exercise's page, and for its run unless it waits for an answer.
+fn exercise_buttons(state: &State, lab: &Lab, exercise: &LessonController) -> Vec<Button> {
+    let mut buttons = Vec::new();
+    for offer in &exercise.page.offers {
+        buttons.extend(buttons_for_offer(&state.keymap, offer));
+    }
+    if controllers::drive_lesson::hidden_rows(state) > 0 {
+        buttons.extend(fixed_buttons(&SCROLL_BUTTONS));
+    }
+    if !exercise.waits() {
+        buttons.extend(run_buttons(state, lab));
+    }
+    buttons
+}
+
 /// Returns buttons for the run's footer, and for the lab's other commands.
 fn run_buttons(state: &State, lab: &Lab) -> Vec<Button> {
-    let (context, mut buttons) = (state.context(), Vec::new());
+    let context = state.context();
+    let mut buttons = Vec::new();
     for (keys, label) in key_hints::footer(&context, lab).all() {
         if keys == context.hints().hint(&LEFT_RIGHT) {
             buttons.extend(injectable_classes(state));
@@ -156,10 +182,14 @@ fn run_buttons(state: &State, lab: &Lab) -> Vec<Button> {
             buttons.extend(buttons_for_keys(&keys, &label));
         }
     }
-    let is_talk = matches!(context.front, Front::Slide(..));
-    for (command, label) in LAB_BUTTONS.into_iter().filter(|_| !is_talk) {
+    if matches!(context.front, Front::Slide(..)) {
+        return buttons;
+    }
+
+    for (command, label) in LAB_BUTTONS {
         let key = context.hints().name(command);
-        if context.refusal(command).is_none() && buttons.iter().all(|known| known.key != key) {
+        let has_button = buttons.iter().any(|known| known.key == key);
+        if context.refusal(command).is_none() && !has_button {
             buttons.push(Button::new(key, label));
         }
     }
@@ -168,17 +198,16 @@ fn run_buttons(state: &State, lab: &Lab) -> Vec<Button> {
 
 /// Lists the failure classes that can be injected now, with their keys.
 fn injectable_classes(state: &State) -> impl Iterator<Item = Button> {
-    ('1'..='9').filter(|digit| Action::Class(*digit).unavailable(state).is_none()).filter_map(
-        |digit| {
-            let title = action::classes(digit).next()?.title();
-            Some(Button::new(state.keymap.key(Action::Class(digit)), title))
-        },
-    )
+    let digits = ('1'..='9').filter(|digit| Action::Class(*digit).unavailable(state).is_none());
+    digits.filter_map(|digit| {
+        let class = action::classes(digit).next()?;
+        Some(action_button(state, Action::Class(digit), class.title()))
+    })
 }
 
-/// Creates a button labelled `label` for each space-separated key in `named`.
-fn buttons_for_keys(named: &str, label: &str) -> Vec<Button> {
-    named.split(' ').map(|key| Button::new(key, label)).collect()
+/// Creates a button labelled `label` for each of the space-separated `keys`.
+fn buttons_for_keys(keys: &str, label: &str) -> Vec<Button> {
+    keys.split(' ').map(|key| Button::new(key, label)).collect()
 }
 
 /// Creates the touch buttons for one action that a lesson page offers. Choosing an answer or an
@@ -187,7 +216,10 @@ fn buttons_for_offer(keymap: &Keymap, offer: &Offer) -> Vec<Button> {
     let keys: Vec<String> = match offer.input {
         Input::Digit(last) => (1..=last).map(|digit| digit.to_string()).collect(),
         Input::Probe(last) => ('a'..='z').take(last + 1).map(String::from).collect(),
-        _ => command_for(&offer.input).map(|it| keymap.in_lab().notation(it)).into_iter().collect(),
+        _ => match command_for(&offer.input) {
+            Some(command) => vec![keymap.in_lab().notation(command)],
+            None => Vec::new(),
+        },
     };
     keys.into_iter().map(|key| Button::new(key, offer.does)).collect()
 }
