@@ -10,9 +10,12 @@ use super::{draw, talk_rehearsal};
 use crate::causes::attribution::EXPORT_EVENTS_MAX;
 use crate::incidents::reading_us;
 use crate::lab::session::service_samples::PERIOD;
+use crate::lessons::course::markup::Phrase;
 use crate::sim::{Instant, Span};
+use crate::talks::deck::Shown;
 use crate::talks::{Phase, Talk, TalkPosition};
 use crate::tui::input::action::TalkAction;
+use crate::tui::lab::Lab;
 use crate::tui::overview::side_by_side;
 use crate::tui::screen_context::with_run_view;
 use crate::tui::views::view_inputs::ViewOptions;
@@ -27,12 +30,14 @@ const SMOOTH_FRAME_US: u64 = 50_000;
 const FRAMES_OF_LONG_RUN: u64 = 150;
 /// The simulated time of a frame at the lab's highest speed short of full speed.
 const STRIDE_MIN: Span = Span::secs(1);
-/// How long the last frame of a run stays, and that of an incident, which has the conclusions.
-const END_US: u64 = 3_000_000;
-const ENDING_US: u64 = 12_000_000;
+/// How long the last frame of a run stays.
+const LAST_FRAME_US: u64 = 3_000_000;
+/// How long the last frame of an incident stays, which has the conclusions.
+const CONCLUSIONS_US: u64 = 12_000_000;
 /// The size of a handout's diagram. Eighty columns of monospaced text fit on a printed page.
-const PRINTED: (u16, u16) = (80, 14);
-const PRINTED_SCRIPT: (u16, u16) = (80, 44);
+const HANDOUT_SIZE: (u16, u16) = (80, 14);
+/// The size of a handout's diagram that shows the whole run.
+const WHOLE_RUN_HANDOUT_SIZE: (u16, u16) = (80, 44);
 
 #[derive(Clone, Copy)]
 pub(crate) struct Camera {
@@ -44,27 +49,27 @@ pub(crate) struct Camera {
 /// Receives each frame with the microseconds for which it is shown.
 pub(crate) type Sink<'a> = &'a mut dyn FnMut(&Buffer, u64);
 
+/// Draws only the picture of the open slide, incident or run.
 fn draw_picture(state: &State, buf: &mut Buffer) {
-    let (context, area) = (state.context(), buf.area);
+    let context = state.context();
+    let area = buf.area;
     buf.set_style(area, state.theme.ink(StyleRole::Text));
-    match (slide::shown(&context), state.lab.as_deref()) {
-        (Some(shown), _) => {
-            _ = slide::draw_picture(
-                &context,
-                shown,
-                true,
-                &mut Canvas { buf, theme: &state.theme, area },
-            );
-        }
-        (_, Some(lab)) if incident::is_shown(lab) => {
-            incident::draw_system_diagram(lab, &state.theme, buf);
-        }
-        (_, Some(lab)) => with_run_view(&context, lab, |moment, options| {
-            let options = ViewOptions { asks: true, ..options.clone() };
-            side_by_side::alone(&moment, &options, lab.picture, area, buf, &mut Vec::new());
-        }),
-        _ => {}
+
+    if let Some(shown) = slide::shown(&context) {
+        let is_at_top = true;
+        let mut canvas = Canvas { buf, theme: &state.theme, area };
+        _ = slide::draw_picture(&context, shown, is_at_top, &mut canvas);
+        return;
     }
+    let Some(lab) = state.lab.as_deref() else { return };
+    if incident::is_shown(lab) {
+        incident::draw_system_diagram(lab, &state.theme, buf);
+        return;
+    }
+    with_run_view(&context, lab, |run, options| {
+        let options = ViewOptions { asks: true, ..options.clone() };
+        side_by_side::alone(&run, &options, lab.picture, area, buf, &mut Vec::new());
+    });
 }
 
 /// Removes the blank rows at the top and the bottom.
@@ -72,24 +77,27 @@ pub(crate) fn trimmed(buf: &Buffer) -> Buffer {
     let area = buf.area;
     let is_used = |y: &u16| (0..area.width).any(|x| buf[(x, *y)].symbol() != " ");
     let top = (0..area.height).find(is_used).unwrap_or(0);
-    let end = (0..area.height).rfind(is_used).map_or(0, |last| last + 1);
-    let cells =
-        usize::from(top) * usize::from(area.width)..usize::from(end) * usize::from(area.width);
-    Buffer { area: Rect { height: end - top, ..area }, content: buf.content[cells].to_vec() }
+    let bottom = (0..area.height).rfind(is_used).map_or(0, |last| last + 1);
+
+    let width = usize::from(area.width);
+    let cells = &buf.content[usize::from(top) * width..usize::from(bottom) * width];
+    Buffer { area: Rect { height: bottom - top, ..area }, content: cells.to_vec() }
 }
 
 impl Camera {
     pub fn frame(self, state: &State) -> Buffer {
-        let area = Rect::new(0, 0, self.size.0, self.size.1);
-        // The last row has the keys, which nobody can press here.
-        let mut buf =
-            Buffer::empty(Rect { height: area.height + u16::from(!self.is_picture_only), ..area });
+        let (width, height) = self.size;
+        let area = Rect::new(0, 0, width, height);
         if self.is_picture_only {
+            let mut buf = Buffer::empty(area);
             draw_picture(state, &mut buf);
-        } else {
-            // The size of a recording is deliberate, and its viewer cannot change it.
-            draw::draw_with(state, Notice::Hidden, buf.area, &mut buf);
+            return buf;
         }
+
+        // Draw one more row and cut it off. It has the keys, which nobody can press here.
+        let mut buf = Buffer::empty(Rect { height: area.height + 1, ..area });
+        // The size of a recording is deliberate, and its viewer cannot change it.
+        draw::draw_with(state, Notice::Hidden, buf.area, &mut buf);
         buf.resize(area);
         buf
     }
@@ -98,47 +106,50 @@ impl Camera {
     pub fn record_run(self, state: &mut State, (from, to): (Instant, Instant), sink: Sink<'_>) {
         let Some(lab) = state.lab.as_deref_mut() else { return };
         let is_story = incident::is_shown(lab);
-        let mut timed = lab.pace;
-        let is_slow = !is_story && timed.fill(to.since(from));
-        // A short recording of the overview plays as the lab does, one topic at a time.
-        if is_slow && !self.is_picture_only && lab.follows_topic() {
-            lab.limits.end = Some(to);
-        } else {
-            lab.pace = timed;
-        }
-        let frame_us = if is_slow { SMOOTH_FRAME_US } else { FRAME_US };
-        (lab.running, lab.limits.attribution_events) = (from < to, EXPORT_EVENTS_MAX);
-        let has_ended = |state: &State| {
-            let Some(lab) = state.lab.as_deref() else { return true };
-            let is_there = if is_story {
-                lab.shown_sample() as u64 * PERIOD.0 > to.0
-            } else {
-                lab.session().clock() >= to
-            };
-            is_there || !lab.running
-        };
+        let frame_us = if is_story { FRAME_US } else { self.set_pace(lab, from, to) };
+        lab.running = from < to;
+        lab.limits.attribution_events = EXPORT_EVENTS_MAX;
+
         let stride = Span(to.since(from).0.div_ceil(FRAMES_OF_LONG_RUN)).max(STRIDE_MIN);
         let mut frame = self.frame(state);
-        while !has_ended(state) {
+        while !has_ended(state, to, is_story) {
             sink(&frame, frame_us);
-            // Full speed goes on until the frame is due, and here it never is.
+            // At full speed, a tick lasts until the frame is due. Here it never is, so set a limit.
             if let Some(lab) = &mut state.lab {
                 lab.limits.horizon = Some(to.min(lab.session().clock() + stride));
             }
             app::tick(state, frame_us, &mut || false);
-            if !is_story || !has_ended(state) {
+            // A story ends only once it has passed `to`, so keep the frame before that.
+            if !is_story || !has_ended(state, to, is_story) {
                 frame = self.frame(state);
             }
         }
-        let is_ending = is_story && state.lab.as_ref().is_some_and(|lab| !lab.running);
-        // The reruns that mark the causes of a still have not begun.
+
+        let is_stopped = state.lab.as_ref().is_some_and(|lab| !lab.running);
+        // A still picture has had no tick, so the reruns that mark the causes have not begun.
         if state.lab.as_ref().is_some_and(|lab| lab.attribution.is_busy()) {
             app::tick(state, 0, &mut || false);
         }
-        if is_story && !is_ending {
-            return sink(&frame, END_US);
+        if !is_story {
+            sink(&self.frame(state), LAST_FRAME_US);
+        } else if is_stopped {
+            sink(&self.frame(state), CONCLUSIONS_US);
+        } else {
+            sink(&frame, LAST_FRAME_US);
         }
-        sink(&self.frame(state), if is_ending { ENDING_US } else { END_US });
+    }
+
+    /// Sets the speed at which a run plays between two times. Returns the microseconds per frame.
+    fn set_pace(self, lab: &mut Lab, from: Instant, to: Instant) -> u64 {
+        let mut pace = lab.pace;
+        let is_slow = pace.fill(to.since(from));
+        // A short recording of the overview plays as the lab does, one topic at a time.
+        if is_slow && !self.is_picture_only && lab.follows_topic() {
+            lab.limits.end = Some(to);
+        } else {
+            lab.pace = pace;
+        }
+        if is_slow { SMOOTH_FRAME_US } else { FRAME_US }
     }
 
     /// Records the open talk from one stop to another, with time to read each.
@@ -148,10 +159,15 @@ impl Camera {
         (from, to): (TalkPosition, TalkPosition),
         sink: Sink<'_>,
     ) {
-        let Some(talk) = state.presenter().map(|show| show.talk.clone()) else { return };
+        let Some(presenter) = state.presenter() else { return };
+        let talk = presenter.talk.clone();
+
+        // Start one stop early, to record the motion that leads to the first.
         let is_still = from == to;
-        navigate_talk::stand(state, talk.before(from).filter(|_| !is_still).unwrap_or(from));
-        for stop in talk.stops().filter(|it| (from..=to).contains(it)) {
+        let start = if is_still { from } else { talk.before(from).unwrap_or(from) };
+        navigate_talk::stand(state, start);
+
+        for stop in talk.stops().filter(|stop| (from..=to).contains(stop)) {
             if !is_still && stop != TalkPosition::OPENS {
                 navigate_talk::perform(state, TalkAction::Next);
             }
@@ -160,34 +176,66 @@ impl Camera {
                 app::tick(state, FRAME_US, &mut || false);
             }
             navigate_talk::stand(state, stop);
-            let step = &talk.beats[stop.beat];
-            let text = match (stop.phase, &step.asks) {
-                (Phase::Opens, _) => &talk.goal,
-                (Phase::Begins, Some(asks)) => &asks.question,
-                _ => &step.says,
-            };
-            sink(
-                &self.frame(state),
-                reading_us(text) * if stop.phase == Phase::Begins { 2 } else { 1 },
-            );
+            sink(&self.frame(state), pause_us(&talk, stop));
         }
+    }
+}
+
+/// Returns whether the open run has stopped, or has been played up to `end`.
+fn has_ended(state: &State, end: Instant, is_story: bool) -> bool {
+    let Some(lab) = state.lab.as_deref() else { return true };
+    let has_reached_end = if is_story {
+        lab.shown_sample() as u64 * PERIOD.0 > end.0
+    } else {
+        lab.session().clock() >= end
+    };
+    has_reached_end || !lab.running
+}
+
+/// Returns how long a recording pauses at a stop: the time to read its text, or twice that for a
+/// question.
+fn pause_us(talk: &Talk, stop: TalkPosition) -> u64 {
+    let step = &talk.beats[stop.beat];
+    match stop.phase {
+        Phase::Opens => reading_us(&talk.goal),
+        Phase::Begins => {
+            let text = step.asks.as_ref().map_or(&step.says, |poll| &poll.question);
+            2 * reading_us(text)
+        }
+        Phase::Stands => reading_us(&step.says),
     }
 }
 
 /// Draws the diagram for a talk's question sheet, which must give no answer away. That is the system
 /// at the start or at the first question, or the whole run if there is no question.
 pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
-    let (mut state, mut size) = (talk_rehearsal::open(talk), PRINTED);
-    if state.presenter().is_some_and(|show| show.deck.is_some()) {
-        let asked = talk.stops().find(|it| it.phase == Phase::Begins);
-        size = if asked.is_some() { PRINTED } else { PRINTED_SCRIPT };
-        asked.or(talk.stops().next_back()).inspect(|stop| navigate_talk::stand(&mut state, *stop));
-        // On paper, no sentence points at the picture, and no part of it is newer than another.
-        for slide in state.show.iter_mut().flat_map(|show| &mut show.slide) {
-            (slide.sentence, slide.question) = Default::default();
-            let scenes = slide.frames.iter_mut().flat_map(|it| &mut it.scenes);
-            scenes.flat_map(|it| it.rows.iter_mut().flatten()).for_each(|row| row.is_new = true);
+    let mut state = talk_rehearsal::open(talk);
+    let mut size = HANDOUT_SIZE;
+
+    let has_slides = state.presenter().is_some_and(|presenter| presenter.deck.is_some());
+    if has_slides {
+        if let Some(first_question) = talk.stops().find(|stop| stop.phase == Phase::Begins) {
+            navigate_talk::stand(&mut state, first_question);
+        } else if let Some(last_stop) = talk.stops().next_back() {
+            navigate_talk::stand(&mut state, last_stop);
+            size = WHOLE_RUN_HANDOUT_SIZE;
+        }
+        if let Some(presenter) = state.presenter_mut()
+            && let Some(slide) = &mut presenter.slide
+        {
+            remove_emphasis(slide);
         }
     }
     trimmed(&Camera { size, is_picture_only: true }.frame(&state))
+}
+
+/// On paper, no sentence points at the picture, and no part of it is newer than another.
+fn remove_emphasis(slide: &mut Shown) {
+    slide.sentence = Phrase::default();
+    slide.question = None;
+    for scene in slide.frames.iter_mut().flat_map(|frame| &mut frame.scenes) {
+        for row in scene.rows.iter_mut().flatten() {
+            row.is_new = true;
+        }
+    }
 }

@@ -5,8 +5,11 @@
 //! the talk's text. No terminal is used, but the application state and key handling are the real
 //! ones.
 
-use ratatui::buffer::Buffer;
+use std::collections::BTreeMap;
+
+use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
 
 use super::state::State;
 use super::{controllers, draw};
@@ -14,8 +17,10 @@ use super::{controllers, draw};
 pub use crate::compat::types::tui_app_talk_rehearsal::*;
 use crate::lessons::course::usage::Usage;
 use crate::sim::rng::mix;
+use crate::talks::audience_votes::Votes;
 use crate::talks::deck::Surprise;
 use crate::talks::{Phase, Talk, TalkPosition, TalkStep};
+use crate::tui::course::figure::Shortfall;
 use crate::tui::export::svg::glyphs;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
@@ -27,8 +32,7 @@ use crate::tui::screen_context::startup_options::{Options, Start};
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::talk::variant_runs::VariantRuns;
 use crate::tui::views::view_inputs::{Drawn, RunView};
-use crate::tui::widgets::theme::StyleRole;
-use crate::tui::{app, slide};
+use crate::tui::{app, incident, slide};
 
 /// The screen size that a talk must fit, as (columns, rows). It is legible from the back of a
 /// lecture hall.
@@ -69,20 +73,33 @@ impl RehearsedScreen {
 
 /// Returns the text in a buffer, without trailing spaces.
 pub(crate) fn text_of(screen: &Buffer) -> String {
-    let rows = screen.content.chunks(usize::from(screen.area.width));
-    let rows = rows.map(|row| glyphs(row).iter().map(|it| it.0.symbol()).collect::<String>());
-    rows.map(|row| row.trim_end().to_owned() + "\n").collect()
+    screen.content.chunks(usize::from(screen.area.width)).map(line_of).collect()
+}
+
+fn line_of(row: &[Cell]) -> String {
+    let text: String = glyphs(row).iter().map(|(cell, _)| cell.symbol()).collect();
+    format!("{}\n", text.trim_end())
+}
+
+fn blank_screen() -> Buffer {
+    let (width, height) = SCREEN;
+    Buffer::empty(Rect::new(0, 0, width, height))
 }
 
 /// Returns the status headline shown for a run, such as `NO LEADER`.
 pub fn verdict(lab: &Lab) -> String {
-    crate::tui::incident::headline(lab).unwrap_or_else(|| overview_headline(lab))
+    incident::headline(lab).unwrap_or_else(|| overview_headline(lab))
 }
 
 fn overview_headline(lab: &Lab) -> String {
     let active = lab.session().active_findings();
-    let (session, scene, faults) = (lab.session(), &lab.scene, &lab.faults);
-    let run = RunView { session, scene, standing: &active, faults, chains: &lab.chains };
+    let run = RunView {
+        session: lab.session(),
+        scene: &lab.scene,
+        standing: &active,
+        faults: &lab.faults,
+        chains: &lab.chains,
+    };
     Headline::read(&RunSummary::read(&run)).word
 }
 
@@ -95,20 +112,22 @@ fn headline_matches(headline: &str, expected: &str) -> bool {
 /// Checks the alternative runs that a talk shows side by side. Returns a message for each whose
 /// status headline differs from the one that the talk expects.
 fn check_variant_headlines(talk: &Talk) -> Vec<Surprise> {
-    let mut found = Vec::new();
-    for (k, step) in talk.beats.iter().enumerate() {
-        let sessions = VariantRuns::default().at(talk, TalkPosition::stands(k), false);
-        for (variant, (name, session)) in step.beside.iter().zip(sessions) {
-            let (headline, expected) = (verdict(&Lab::new(session, String::new())), &variant.shows);
+    let mut surprises = Vec::new();
+    for (index, step) in talk.beats.iter().enumerate() {
+        let plays = false;
+        let runs = VariantRuns::default().at(talk, TalkPosition::stands(index), plays);
+        for (variant, (name, session)) in step.beside.iter().zip(runs) {
+            let headline = verdict(&Lab::new(session, String::new()));
+            let expected = &variant.shows;
             if !expected.is_empty() && !headline_matches(&headline, expected) {
-                found.push(Surprise::Error(format!(
+                surprises.push(Surprise::Error(format!(
                     "{}: the headline of `{name}` is {headline}; the talk expects {expected}",
                     step.name
                 )));
             }
         }
     }
-    found
+    surprises
 }
 
 /// How long the simulated speaker waits before pressing the next key.
@@ -135,42 +154,48 @@ pub fn give(
     pace: KeyTiming,
     mut between: impl FnMut(&mut State, TalkPosition),
 ) -> Vec<RehearsedScreen> {
-    let mut shown = Vec::new();
+    let mut screens = Vec::new();
     visit_stops(talk, pace, &mut |state, stop| {
-        shown.push(look(state, stop));
+        screens.push(look(state, stop));
         between(state, stop);
     });
-    shown
+    screens
 }
 
 /// Presents a talk with Page Down, and calls `visit` at each pause.
 fn visit_stops(talk: &Talk, pace: KeyTiming, visit: &mut dyn FnMut(&mut State, TalkPosition)) {
     let mut state = open(talk);
     for stop in talk.stops() {
-        // If the key does not lead there, the screen that `visit` sees gives that away.
+        // If the presses do not reach the stop, `visit` finds the wrong screen.
         for _ in 0..PRESSES_PER_STOP_MAX {
             if is_paused_at(&state, stop) {
                 break;
             }
             press(&mut state, Code::PageDown);
             if let KeyTiming::Patient(frame_us) = pace {
-                // Play until the talk's next scripted pause. Playback stops earlier if an
-                // incident's replay ends first. The next Page Down then skips to the pause.
-                let plays = |state: &State| state.lab.as_ref().is_some_and(|lab| lab.running);
-                while controllers::navigate_talk::is_playing_to_stop(&state) && plays(&state) {
-                    app::tick(&mut state, frame_us, &mut || false);
-                }
+                play_to_stop(&mut state, frame_us);
             }
         }
         visit(&mut state, stop);
     }
 }
 
+/// Plays until the talk's next scripted pause. Playback stops earlier if an incident's replay ends
+/// first. The next Page Down then skips to the pause.
+fn play_to_stop(state: &mut State, frame_us: u64) {
+    while controllers::navigate_talk::is_playing_to_stop(state)
+        && state.lab.as_ref().is_some_and(|lab| lab.running)
+    {
+        app::tick(state, frame_us, &mut || false);
+    }
+}
+
 /// Returns whether the talk is paused at `stop` with nothing covering the screen.
 fn is_paused_at(state: &State, stop: TalkPosition) -> bool {
-    let (Some(show), Some(lab)) = (state.presenter(), &state.lab) else { return false };
-    let is_there = show.stop == stop && !show.is_blank && !lab.running && show.played_us.is_none();
-    is_there && !state.has_overlay() && show.has_put(lab)
+    let (Some(presenter), Some(lab)) = (state.presenter(), &state.lab) else { return false };
+    let is_moving = lab.running || presenter.played_us.is_some();
+    let is_covered = presenter.is_blank || state.has_overlay();
+    presenter.stop == stop && !is_moving && !is_covered && presenter.has_put(lab)
 }
 
 fn press(state: &mut State, key: Code) {
@@ -179,53 +204,102 @@ fn press(state: &mut State, key: Code) {
 
 /// Captures the screen, status headline and caption while the talk is paused at `stop`.
 pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
-    let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));
+    let mut screen = blank_screen();
     draw::draw(state, screen.area, &mut screen);
+    let verdict = shown_headline(state, stop);
+    let card = match (state.presenter(), &state.lab) {
+        (Some(presenter), Some(lab)) => presenter.card(lab),
+        _ => None,
+    };
+    RehearsedScreen { stop, verdict, card, screen }
+}
+
+/// Returns the headline of the slide, or else that of the run.
+fn shown_headline(state: &State, stop: TalkPosition) -> String {
+    let presenter = state.presenter();
+    let expected = presenter.map_or("", |presenter| &presenter.talk.beats[stop.beat].shows);
+    if let Some(slide) = presenter.and_then(|presenter| presenter.slide.as_ref()) {
+        return slide.headline.clone();
+    }
+    let Some(lab) = &state.lab else { return String::new() };
+
     // A run of an incident has two status headlines: the incident's own and the generic one, such
     // as `NO LEADER`. The talk may expect either, so use whichever matches.
-    let expected = state.presenter().map_or("", |show| &show.talk.beats[stop.beat].shows);
-    let headlines = state.lab.as_deref().map(|lab| [verdict(lab), overview_headline(lab)]);
-    let [own, former] = headlines.unwrap_or_default();
-    let is_met = |headline: &str| headline_matches(headline, expected);
-    let slide = state.presenter().and_then(|show| show.slide.as_ref());
-    let own = if !is_met(&own) && is_met(&former) { former } else { own };
-    let verdict = slide.map_or(own, |it| it.headline.clone());
-    let card = state.presenter().zip(state.lab.as_ref()).and_then(|(show, lab)| show.card(lab));
-    RehearsedScreen { stop, verdict, card, screen }
+    let headline = verdict(lab);
+    let generic = overview_headline(lab);
+    if !headline_matches(&headline, expected) && headline_matches(&generic, expected) {
+        generic
+    } else {
+        headline
+    }
 }
 
 /// Presses random keys, to simulate audience questions. `salt` is the seed.
 pub fn try_things(state: &mut State, salt: u64) {
-    let before =
-        state.presenter().map(|it| (it.name.clone(), it.talk.clone(), it.stop, it.votes.clone()));
-    let (options, theme) = (state.options.clone(), state.theme.clone());
+    let saved_talk = state.presenter().map(SavedTalk::of);
+    let saved_options = state.options.clone();
+    let saved_theme = state.theme.clone();
+
     for number in 0..RANDOM_KEY_PRESSES {
-        let place = (mix(mix(salt) ^ number) % RANDOM_KEYS.len() as u64) as usize;
-        let key = match RANDOM_KEYS.as_bytes()[place] {
-            b'\n' => Code::Enter,
-            b'\t' => Code::Tab,
-            letter => Code::Char(letter.into()),
-        };
-        press(state, key);
+        press(state, random_key(salt, number));
         for _ in 0..FRAMES_PER_KEY {
             app::tick(state, FRAME_US, &mut || true);
         }
     }
+
     // The random keys may have opened the vote prompt or entered audience votes, and votes persist
     // for the rest of the talk. Close the prompt and restore the earlier votes.
     if controllers::navigate_talk::is_vote_prompt_open(state) {
         state.clear_overlay();
     }
     // Choosing a theme, ending the talk and starting another are meant to last, so undo them too.
-    (state.options, state.theme) = (options, theme);
-    let Some((name, talk, stop, votes)) = before else { return };
-    if state.presenter().is_none_or(|show| show.name != name) {
-        let mut show = Presenter::new(name, talk);
-        show.stop = stop;
-        state.open(Start::Talk(Box::new(show)));
+    state.options = saved_options;
+    state.theme = saved_theme;
+    if let Some(saved_talk) = saved_talk {
+        saved_talk.restore(state);
     }
-    if let Some(show) = state.presenter_mut() {
-        (show.votes, show.is_blank) = (votes, false);
+}
+
+/// Returns the key at position `number` in the random sequence for `salt`.
+fn random_key(salt: u64, number: u64) -> Code {
+    let index = (mix(mix(salt) ^ number) % RANDOM_KEYS.len() as u64) as usize;
+    match RANDOM_KEYS.as_bytes()[index] {
+        b'\n' => Code::Enter,
+        b'\t' => Code::Tab,
+        letter => Code::Char(letter.into()),
+    }
+}
+
+/// The open talk, as it was before the random keys.
+struct SavedTalk {
+    name: String,
+    talk: Talk,
+    stop: TalkPosition,
+    votes: BTreeMap<String, Votes>,
+}
+
+impl SavedTalk {
+    fn of(presenter: &Presenter) -> SavedTalk {
+        SavedTalk {
+            name: presenter.name.clone(),
+            talk: presenter.talk.clone(),
+            stop: presenter.stop,
+            votes: presenter.votes.clone(),
+        }
+    }
+
+    /// Reopens the talk if it has been closed, restores its votes and unblanks the screen.
+    fn restore(self, state: &mut State) {
+        let is_open = state.presenter().is_some_and(|presenter| presenter.name == self.name);
+        if !is_open {
+            let mut presenter = Presenter::new(self.name, self.talk);
+            presenter.stop = self.stop;
+            state.open(Start::Talk(Box::new(presenter)));
+        }
+        if let Some(presenter) = state.presenter_mut() {
+            presenter.votes = self.votes;
+            presenter.is_blank = false;
+        }
     }
 }
 
@@ -240,104 +314,150 @@ fn numbers(text: &str) -> Vec<&str> {
 fn numbers_not_on_screen<'a>(
     text: &'a str,
     shown: &RehearsedScreen,
-    card: &[Vec<(StyleRole, String)>],
+    caption_lines: &[String],
 ) -> Vec<&'a str> {
     let mut screen = shown.text();
-    for row in card {
-        let row: String = row.iter().map(|(_, text)| text.as_str()).collect();
-        screen = screen.replacen(row.trim_end(), "", 1);
+    for line in caption_lines {
+        screen = screen.replacen(line.trim_end(), "", 1);
     }
-    let seen = numbers(&screen);
-    numbers(text).into_iter().filter(|number| !seen.contains(number)).collect()
+    let on_screen = numbers(&screen);
+    numbers(text).into_iter().filter(|number| !on_screen.contains(number)).collect()
 }
 
-/// Lists what the slide on the screen gets wrong or cannot show. Only an author can make it fit.
+/// Lists what the slide on the screen gets wrong or cannot show.
 fn check_slide(state: &State, stop: TalkPosition) -> Option<Vec<Surprise>> {
-    let (show, slide) = slide::shown(&state.context())?;
-    let deck = show.deck.as_ref()?;
-    let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));
-    let drawn = slide::draw(&state.context(), screen.area, &mut screen, &mut Drawn::default());
+    let (presenter, slide) = slide::shown(&state.context())?;
+    let deck = presenter.deck.as_ref()?;
+    let mut screen = blank_screen();
+    let shortfall = slide::draw(&state.context(), screen.area, &mut screen, &mut Drawn::default());
+
     let text = text_of(&screen);
-    let above: Vec<_> =
-        text.lines().skip(drawn.picture.y.into()).take(drawn.picture.height.into()).collect();
-    let mut found = deck.lint(stop, slide, &format!("{} {}", slide.headline, above.join(" ")));
-    found.extend(drawn.missing.iter().map(|target| slide.unmarked(target)));
+    let picture = shortfall.picture;
+    let picture_lines: Vec<_> =
+        text.lines().skip(picture.y.into()).take(picture.height.into()).collect();
+    let headline_and_picture = format!("{} {}", slide.headline, picture_lines.join(" "));
+    let mut surprises = deck.lint(stop, slide, &headline_and_picture);
+    surprises.extend(shortfall.missing.iter().map(|target| slide.unmarked(target)));
+
+    // Only an author can make a slide fit, or write its notes.
     if deck.is_authored {
-        if drawn.overflows || text.contains('…') {
-            found.push(Surprise::Warning(format!("it does not fit {}x{}", SCREEN.0, SCREEN.1)));
-        }
-        found.extend(drawn.omitted.iter().map(|word| Surprise::Warning(format!("the cast asks for `{word}`, but no such message is drawn; put both of its ends in the cast, ask for fewer messages, or use `view: Sequence`"))));
-        if drawn.has_hidden_message {
-            let text = "a message has no room for its label; use `view: Sequence`";
-            found.push(Surprise::Warning(text.to_owned()));
-        }
-        if stop.phase == Phase::Stands && show.talk.beats[stop.beat].notes.trim().is_empty() {
-            found.push(Surprise::Error("no speaker notes".to_owned()));
+        surprises.extend(layout_warnings(&shortfall, &text).into_iter().map(Surprise::Warning));
+        if stop.phase == Phase::Stands && presenter.talk.beats[stop.beat].notes.trim().is_empty() {
+            surprises.push(Surprise::Error("no speaker notes".to_owned()));
         }
     }
-    Some(found)
+    Some(surprises)
+}
+
+/// Lists what a slide had no room for.
+fn layout_warnings(shortfall: &Shortfall, screen_text: &str) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if shortfall.overflows || screen_text.contains('…') {
+        let (width, height) = SCREEN;
+        warnings.push(format!("it does not fit {width}x{height}"));
+    }
+    for word in &shortfall.omitted {
+        warnings.push(format!(
+            "the cast asks for `{word}`, but no such message is drawn; put both of its ends in the \
+             cast, ask for fewer messages, or use `view: Sequence`"
+        ));
+    }
+    if shortfall.has_hidden_message {
+        warnings.push("a message has no room for its label; use `view: Sequence`".to_owned());
+    }
+    warnings
 }
 
 /// Lists what a step of an older talk gets wrong or cannot show.
 fn check_step(step: &TalkStep, shown: &RehearsedScreen) -> Vec<Surprise> {
-    let mut found = Vec::new();
-    let has_expectation = shown.stop.phase == Phase::Stands && !step.shows.is_empty();
-    if has_expectation && !headline_matches(&shown.verdict, &step.shows) {
-        let (headline, expected) = (&shown.verdict, &step.shows);
-        found.push(Surprise::Error(format!(
-            "the headline is {headline}; the talk expects {expected}"
-        )));
+    let mut surprises = Vec::new();
+    let headline = &shown.verdict;
+    let expected = &step.shows;
+    let has_expectation = shown.stop.phase == Phase::Stands && !expected.is_empty();
+    if has_expectation && !headline_matches(headline, expected) {
+        let message = format!("the headline is {headline}; the talk expects {expected}");
+        surprises.push(Surprise::Error(message));
     }
-    let mut warn = |text| found.push(Surprise::Warning(text));
-    // The talk's caption must fit between the one-column margins on each side of the screen.
-    let width = usize::from(SCREEN.0) - 2;
-    let rows = shown.card.as_ref().map(|card| card.rows(width)).unwrap_or_default();
-    if shown.stop.phase == Phase::Stands {
-        for number in numbers_not_on_screen(&step.says, shown, &rows) {
-            warn(format!("the text mentions {number}, which is not on the screen"));
-        }
-    }
-    let most = caption::ROWS_MAX;
-    if rows.len() > most {
-        warn(format!("the text takes {} lines; at most {most} fit", rows.len()));
-    }
-    for row in rows {
-        let text: String = row.into_iter().map(|(_, text)| text).collect();
-        let wide = unicode_width::UnicodeWidthStr::width(text.trim_end());
-        if wide > width {
-            warn(format!("a line takes {wide} columns; at most {width} fit: {}", text.trim()));
-        }
-    }
-    found
+    surprises.extend(caption_warnings(step, shown).into_iter().map(Surprise::Warning));
+    surprises
 }
 
-fn check(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<Surprise> {
-    let mut found: Vec<_> = talk.idle_lines(usize::MAX).into_iter().map(Surprise::Idle).collect();
-    if let Some(mut deck) = talk.deck() {
-        found.extend(deck.usage_problems(Usage::errors).into_iter().map(Surprise::Error));
-        found.extend(deck.unfounded_answers().into_iter().map(Surprise::Warning));
-        found.extend(deck.usage_problems(Usage::warnings).into_iter().map(Surprise::Warning));
-    }
-    let mut add = |stop: TalkPosition, surprises: Vec<Surprise>| {
-        found.extend(surprises.into_iter().map(|it| it.at(&talk.beats[stop.beat].name)));
-    };
-    let mut state = open(talk);
-    if state.presenter().is_some_and(|show| show.deck.is_some()) {
-        for stop in talk.stops() {
-            controllers::navigate_talk::stand(&mut state, stop);
-            add(stop, check_slide(&state, stop).unwrap_or_default());
+/// Lists a caption's numbers that are not on the screen, and its lines that do not fit.
+fn caption_warnings(step: &TalkStep, shown: &RehearsedScreen) -> Vec<String> {
+    // The talk's caption must fit between the one-column margins on each side of the screen.
+    let (screen_width, _) = SCREEN;
+    let width = usize::from(screen_width) - 2;
+    let rows = shown.card.as_ref().map(|card| card.rows(width)).unwrap_or_default();
+    let lines: Vec<String> =
+        rows.into_iter().map(|spans| spans.into_iter().map(|(_, text)| text).collect()).collect();
+
+    let mut warnings = Vec::new();
+    if shown.stop.phase == Phase::Stands {
+        for number in numbers_not_on_screen(&step.says, shown, &lines) {
+            warnings.push(format!("the text mentions {number}, which is not on the screen"));
         }
-        found.dedup();
-        return found;
     }
-    for shown in shown {
-        add(shown.stop, check_step(&talk.beats[shown.stop.beat], shown));
+    let lines_max = caption::ROWS_MAX;
+    if lines.len() > lines_max {
+        warnings.push(format!("the text takes {} lines; at most {lines_max} fit", lines.len()));
     }
-    found.extend(check_variant_headlines(talk));
+    for line in &lines {
+        let columns = line.trim_end().width();
+        if columns > width {
+            let text = line.trim();
+            warnings.push(format!("a line takes {columns} columns; at most {width} fit: {text}"));
+        }
+    }
+    warnings
+}
+
+/// Lists the errors and warnings in a talk, given the screens of its first pass.
+fn check(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<Surprise> {
+    let mut surprises: Vec<_> =
+        talk.idle_lines(usize::MAX).into_iter().map(Surprise::Idle).collect();
+    if let Some(mut deck) = talk.deck() {
+        surprises.extend(deck.usage_problems(Usage::errors).into_iter().map(Surprise::Error));
+        surprises.extend(deck.unfounded_answers().into_iter().map(Surprise::Warning));
+        surprises.extend(deck.usage_problems(Usage::warnings).into_iter().map(Surprise::Warning));
+    }
+
+    let mut state = open(talk);
+    let has_slides = state.presenter().is_some_and(|presenter| presenter.deck.is_some());
+    if has_slides {
+        surprises.extend(check_slides(&mut state, talk));
+        surprises.dedup();
+    } else {
+        surprises.extend(check_older_talk(talk, screens));
+    }
+    surprises
+}
+
+/// Shows each slide of the open talk, and checks it.
+fn check_slides(state: &mut State, talk: &Talk) -> Vec<Surprise> {
+    let mut surprises = Vec::new();
+    for stop in talk.stops() {
+        controllers::navigate_talk::stand(state, stop);
+        for surprise in check_slide(state, stop).unwrap_or_default() {
+            surprises.push(surprise.at(&talk.beats[stop.beat].name));
+        }
+    }
+    surprises
+}
+
+/// Checks the screens, the side-by-side runs and the speaker notes of a talk without slides.
+fn check_older_talk(talk: &Talk, screens: &[RehearsedScreen]) -> Vec<Surprise> {
+    let mut surprises = Vec::new();
+    for screen in screens {
+        let step = &talk.beats[screen.stop.beat];
+        for surprise in check_step(step, screen) {
+            surprises.push(surprise.at(&step.name));
+        }
+    }
+    surprises.extend(check_variant_headlines(talk));
     for step in talk.beats.iter().filter(|step| step.notes.trim().is_empty()) {
-        found.push(Surprise::Error("no speaker notes".to_owned()).at(&step.name));
+        surprises.push(Surprise::Error("no speaker notes".to_owned()).at(&step.name));
     }
-    found
+    surprises
 }
 
 /// Lists the errors and warnings in a talk: unexpected status headlines, lines that do nothing,
@@ -355,16 +475,20 @@ pub fn rehearse(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<String>) {
 
 /// Like `rehearse`, but tells errors from warnings.
 pub(crate) fn rehearsal(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<Surprise>) {
-    let shown = give(talk, KeyTiming::Patient(FRAME_US), |_, _| {});
-    let (mut surprises, mut first) = (check(talk, &shown), shown.iter());
+    let screens = give(talk, KeyTiming::Patient(FRAME_US), |_, _| {});
+    let mut surprises = check(talk, &screens);
+
+    // The second pass presses random keys at each stop, and must show the same screens.
+    let mut first_pass = screens.iter();
     visit_stops(talk, KeyTiming::Hurried, &mut |state, stop| {
-        let second = look(state, stop);
-        if first.next() != Some(&second) {
+        let expected = first_pass.next();
+        let screen = look(state, stop);
+        if expected != Some(&screen) {
             let text =
-                format!("the screen differs after random key presses; it shows {}", second.verdict);
+                format!("the screen differs after random key presses; it shows {}", screen.verdict);
             surprises.push(Surprise::Warning(text).at(&talk.beats[stop.beat].name));
         }
         try_things(state, mix(salt ^ stop.beat as u64));
     });
-    (shown, surprises)
+    (screens, surprises)
 }
