@@ -16,14 +16,11 @@ pub(super) struct Backlog {
 impl Backlog {
     /// Takes the next item, keeping only the last of consecutive resizes or drags.
     pub fn pop(&mut self) -> Option<InputItem> {
-        loop {
-            let item = self.items.pop_front()?;
-            match (&item, self.items.front()) {
-                (InputItem::Event(this), Some(InputItem::Event(next)))
-                    if supersedes(next, this) => {}
-                _ => return Some(item),
-            }
+        let mut item = self.items.pop_front()?;
+        while self.items.front().is_some_and(|next| supersedes(next, &item)) {
+            item = self.items.pop_front()?;
         }
+        Some(item)
     }
 
     pub fn has_key(&self) -> bool {
@@ -32,25 +29,26 @@ impl Backlog {
 
     /// Returns whether any event from the index `first` on ends a wait.
     pub fn asks_to_stop(&self, first: usize) -> bool {
-        self.events[first..].iter().any(|(_, event)| leaves(&Event::from(event)))
+        self.events[first..].iter().any(|(_, event)| is_stop_key(&Event::from(event)))
     }
 
-    /// Forgets the input that was meant for a screen which the user had not seen yet. If an Esc has
-    /// not stopped the work, it is still due, and leaves the new screen.
+    /// Forgets the input that was meant for a screen which the user had not seen yet. Keeps resizes,
+    /// Ctrl-c and Ctrl-z. If `is_escape_due`, because no Esc has stopped the work, it also keeps the
+    /// first Esc, which then leaves the new screen.
     pub fn forget_unseen(&mut self, mut is_escape_due: bool) {
-        let mut remains = |event: &Event| match event {
+        let mut should_keep = |event: &Event| match event {
             Event::Key(Key { code: Code::Esc, .. }) => std::mem::take(&mut is_escape_due),
             Event::Key(Key { code: Code::Char('z'), held }) => held.control,
             Event::Resize(..) => true,
-            _ => leaves(event),
+            _ => is_stop_key(event),
         };
-        self.items.retain(|item| matches!(item, InputItem::Event(event) if remains(event)));
-        self.events.retain(|(_, event)| remains(&Event::from(event)));
+        self.items.retain(|item| matches!(item, InputItem::Event(event) if should_keep(event)));
+        self.events.retain(|(_, event)| should_keep(&Event::from(event)));
     }
 }
 
 /// Returns whether the event is Esc or Ctrl-c, which no keymap can take away.
-const fn leaves(event: &Event) -> bool {
+const fn is_stop_key(event: &Event) -> bool {
     match event {
         Event::Key(Key { code: Code::Char('c'), held }) => held.control,
         Event::Key(Key { code: Code::Esc, .. }) => true,
@@ -58,9 +56,13 @@ const fn leaves(event: &Event) -> bool {
     }
 }
 
-const fn supersedes(next: &Event, this: &Event) -> bool {
+/// Returns whether `next` makes the item before it pointless.
+const fn supersedes(next: &InputItem, previous: &InputItem) -> bool {
+    let (InputItem::Event(previous), InputItem::Event(next)) = (previous, next) else {
+        return false;
+    };
     matches!(
-        (this, next),
+        (previous, next),
         (Event::Resize(..), Event::Resize(..))
             | (Event::Mouse(Mouse::Drag, _), Event::Mouse(Mouse::Drag, _))
     )

@@ -17,7 +17,8 @@ use crate::tui::app::state::{OpenScreen, Overlay, State};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::input::{Input, paste_detection};
 
-/// Keys that are pressed during a shorter wait are typing ahead. During a longer one, they are impatience.
+/// Keys that are pressed during a shorter wait count as typing ahead. After a longer one, they may
+/// be dropped, because an impatient user has probably repeated a key.
 const TYPING_AHEAD_MAX: Duration = Duration::from_millis(300);
 
 /// The terminal to draw on. It is never dropped, because ratatui shows the cursor on drop and
@@ -29,7 +30,7 @@ pub(super) struct Console {
     input: Input,
     pub backlog: Backlog,
     /// The row on which a wait has been shown since the last frame. It is empty if none has.
-    covered: Rect,
+    wait_row: Rect,
 }
 
 impl Console {
@@ -38,13 +39,17 @@ impl Console {
             screen: Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?),
             input: Input::open(keymap)?,
             backlog: Backlog::default(),
-            covered: Rect::ZERO,
+            wait_row: Rect::ZERO,
         })
     }
 
     /// Returns `false` if the terminal has closed.
     pub async fn wait_for_input(&mut self) -> bool {
-        !self.backlog.events.is_empty() || self.input.next_timed(&mut self.backlog.events).await > 0
+        if !self.backlog.events.is_empty() {
+            return true;
+        }
+        let received = self.input.next_timed(&mut self.backlog.events).await;
+        received > 0
     }
 
     /// Turns the backlog's events into keys and pasted text.
@@ -57,24 +62,29 @@ impl Console {
     /// whether a redraw is needed, apart from what the work itself has changed.
     pub fn carry_out(&mut self, state: &mut State, work: &mut Work<'_>) -> bool {
         let began = Instant::now();
-        let first_late = self.backlog.events.len();
-        let mut has_listed = false;
-        let mut work = |state: &mut State| {
+        let first_new_event = self.backlog.events.len();
+        let mut has_loaded_entries = false;
+        let mut work_and_load = |state: &mut State| {
             work(state);
-            has_listed = load_home_entries(state);
+            has_loaded_entries = load_home_entries(state);
         };
-        let has_stopped = worker::run(state, &mut work, &mut |wait| {
+        let has_stopped = worker::run(state, &mut work_and_load, &mut |wait| {
             self.input.take_ready(&mut self.backlog.events);
-            if self.backlog.asks_to_stop(first_late) {
+            if self.backlog.asks_to_stop(first_new_event) {
                 wait.stop();
             }
-            self.show(wait);
+            self.show_wait(wait);
         });
-        if has_stopped || began.elapsed() > TYPING_AHEAD_MAX && state.keys_can_skip() {
+
+        let is_long_wait = began.elapsed() > TYPING_AHEAD_MAX;
+        if has_stopped || (is_long_wait && state.keys_can_skip()) {
             self.input.take_ready(&mut self.backlog.events);
-            self.backlog.forget_unseen(!has_stopped);
+            let is_escape_due = !has_stopped;
+            self.backlog.forget_unseen(is_escape_due);
         }
-        has_listed || !self.covered.is_empty()
+
+        let has_shown_wait = !self.wait_row.is_empty();
+        has_loaded_entries || has_shown_wait
     }
 
     /// Advances the state. A screen shows its own progress, so a wait is shown only if a key is waiting.
@@ -82,25 +92,27 @@ impl Console {
         worker::tick(state, real, &mut |wait| {
             self.input.take_ready(&mut self.backlog.events);
             if self.backlog.has_key() {
-                self.show(wait);
+                self.show_wait(wait);
             }
         });
     }
 
     /// Writes the wait over the last frame, without ratatui's knowledge.
-    fn show(&mut self, wait: &Wait) {
+    fn show_wait(&mut self, wait: &Wait) {
         // The work cannot be abandoned here, so a closed terminal is left to the next frame.
         let Ok(size) = self.screen.size() else { return };
         let line = wait.line(size.into());
-        self.covered = line.area;
+        self.wait_row = line.area;
         let cells = line.area.positions().map(|at| (at.x, at.y, &line[at]));
         let backend = self.screen.backend_mut();
-        let _ = backend.draw(cells).and_then(|()| backend.flush());
+        if backend.draw(cells).is_ok() {
+            let _ = backend.flush();
+        }
     }
 
     pub fn draw(&mut self, state: &mut State) -> io::Result<()> {
         tui_logger::move_events();
-        let covered = std::mem::take(&mut self.covered);
+        let wait_row = std::mem::take(&mut self.wait_row);
         self.screen.draw(|frame| {
             let area = frame.area();
             state.drawn = draw::draw(state, area, frame.buffer_mut());
@@ -108,7 +120,8 @@ impl Console {
             if let Some(cursor) = state.drawn.cursor {
                 frame.set_cursor_position(cursor);
             }
-            for at in covered.intersection(area).positions() {
+            // ratatui does not know that the wait has overwritten these cells.
+            for at in wait_row.intersection(area).positions() {
                 frame.buffer_mut()[at].set_diff_option(CellDiffOption::AlwaysUpdate);
             }
         })?;
@@ -121,9 +134,9 @@ impl Console {
 pub(super) fn load_home_entries(state: &mut State) -> bool {
     let is_shown =
         state.place == OpenScreen::Home || matches!(state.overlay(), Some(Overlay::Palette(_)));
-    let wanted = is_shown && state.home.listed.is_none();
-    if wanted {
-        open_home_selection::list(state);
+    if !is_shown || state.home.listed.is_some() {
+        return false;
     }
-    wanted
+    open_home_selection::list(state);
+    true
 }

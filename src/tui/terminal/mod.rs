@@ -47,6 +47,8 @@ const NOTES_POLL: Duration = Duration::from_millis(100);
 pub(crate) const WITHOUT_TERMINAL: &str = "`faultlab run SCENARIO.ron`";
 /// Exit code for invalid input or a missing terminal.
 const EXIT_BAD_INPUT: u8 = 2;
+/// By the shell's convention, the exit code after a signal is this plus the signal's number.
+const EXIT_SIGNAL_BASE: u8 = 128;
 
 /// Runs the UI until the user quits. The caller must install `color_eyre` first, so that a panic is
 /// reported after the terminal has been restored.
@@ -58,17 +60,19 @@ pub fn run(start: Start, options: Options) -> Result<ExitCode> {
     run_prepared(start, options, WITHOUT_TERMINAL, &|_| {})
 }
 
-/// Like [`run`], but lets `prepare` open a screen that `Start` has no variant for.
+/// Like [`run`], but lets `prepare` open a screen that `Start` has no variant for. If there is
+/// no terminal, the error message suggests the command `alternative`.
 pub(crate) fn run_prepared(
     start: Start,
     options: Options,
-    instead: &str,
+    alternative: &str,
     prepare: &(dyn Fn(&mut State) + Sync),
 ) -> Result<ExitCode> {
     if !io::stdin().is_terminal() || !io::stdout().is_terminal() {
-        eprintln!("faultlab: the lab needs a terminal; without one, use {instead}");
+        eprintln!("faultlab: the lab needs a terminal; without one, use {alternative}");
         return Ok(ExitCode::from(EXIT_BAD_INPUT));
     }
+
     install_logger();
     let mut state = State::new(Start::Home, options)?;
     // Resuming a lesson can take seconds, so the first screen is opened once a wait can be shown.
@@ -77,21 +81,29 @@ pub(crate) fn run_prepared(
         state.open(start.take().unwrap_or(Start::Home));
         prepare(state);
     };
+
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let previous = panic::take_hook();
-    panic::set_hook(Box::new(move |info| {
-        restore();
-        previous(info);
-    }));
+    restore_terminal_on_panic();
     let guard = TerminalGuard;
-    let ended = runtime.block_on(event_loop(&mut state, &mut open));
+    let outcome = runtime.block_on(event_loop(&mut state, &mut open));
     drop(guard);
-    match ended {
+
+    match outcome {
         // If the terminal was closed, a write can fail before the hangup signal arrives. Exit as
         // for a hangup instead of reporting an I/O error.
         Err(_) if !io::stdout().is_terminal() => Ok(ExitCode::from(HANGUP_EXIT_CODE)),
-        ended => Ok(ExitCode::from(ended?)),
+        Err(error) => Err(error),
+        Ok(code) => Ok(ExitCode::from(code)),
     }
+}
+
+/// Makes a panic restore the terminal before the current hook reports it.
+fn restore_terminal_on_panic() {
+    let previous_hook = panic::take_hook();
+    panic::set_hook(Box::new(move |info| {
+        restore();
+        previous_hook(info);
+    }));
 }
 
 /// Restores the terminal on drop.
@@ -154,70 +166,93 @@ fn install_logger() {
 async fn event_loop(state: &mut State, open: &mut worker::Work<'_>) -> Result<u8> {
     // Install signal handlers before setting up the terminal, so that it is always restored.
     let mut signals = Signals::listen()?;
-    let mut mouse = state.captures_mouse();
-    set_up_terminal(mouse)?;
+    let mut captures_mouse = state.captures_mouse();
+    set_up_terminal(captures_mouse)?;
     let mut console = Console::open(&state.keymap)?;
     console.carry_out(state, open);
     console.draw(state)?;
-    let [mut frames, mut lesson_polls, mut notes_polls] =
-        [FRAME_DURATION, LESSON_POLL, NOTES_POLL].map(skipping_interval);
-    let mut ticked: Option<Instant> = None;
+
+    let mut frames = skipping_interval(FRAME_DURATION);
+    let mut lesson_polls = skipping_interval(LESSON_POLL);
+    let mut notes_polls = skipping_interval(NOTES_POLL);
+    let mut last_tick: Option<Instant> = None;
     log::info!(target: "program", "ready");
     loop {
-        let mut dirty = false;
+        let mut needs_redraw = false;
         tokio::select! {
             biased;
             caught = signals.next() => match caught {
-                Caught::End(signal) => return Ok(128 + signal),
+                Caught::End(signal) => return Ok(EXIT_SIGNAL_BASE + signal),
                 Caught::Stop => state.suspend = true,
                 Caught::Continue => {
-                    reacquire_terminal(&mut console.screen, mouse)?;
-                    dirty = true;
+                    reacquire_terminal(&mut console.screen, captures_mouse)?;
+                    needs_redraw = true;
                 }
             },
             is_open = console.wait_for_input() => {
                 if !is_open {
                     return Ok(HANGUP_EXIT_CODE);
                 }
-                console.split_input().await;
-                while let Some(item) = console.backlog.pop() {
-                    dirty |= console.carry_out(state, &mut |state| dirty |= apply(state, &item));
-                }
+                needs_redraw = handle_input(state, &mut console).await;
             }
             _ = frames.tick(), if state.is_busy() => {
                 let now = Instant::now();
-                console.tick(state, ticked.map_or(FRAME_DURATION, |before| now - before));
-                ticked = Some(now);
-                dirty = true;
+                console.tick(state, last_tick.map_or(FRAME_DURATION, |then| now - then));
+                last_tick = Some(now);
+                needs_redraw = true;
             }
             _ = notes_polls.tick(), if state.is_presenting() => {
-                let mut work = |state: &mut State| dirty |= navigate_talk::run_notes_command(state);
-                dirty |= console.carry_out(state, &mut work);
+                needs_redraw = run_on_worker(state, &mut console, navigate_talk::run_notes_command);
             }
             _ = lesson_polls.tick(), if !state.options.own.is_empty() => {
-                dirty |= controllers::load_user_lessons::read(state);
+                needs_redraw = controllers::load_user_lessons::read(state);
             }
         }
+
         if app::ends(state) {
             return Ok(0);
         }
-        if mouse != state.captures_mouse() {
-            mouse = !mouse;
-            set_mouse_capture(&mut io::stdout(), mouse)?;
+        if captures_mouse != state.captures_mouse() {
+            captures_mouse = state.captures_mouse();
+            set_mouse_capture(&mut io::stdout(), captures_mouse)?;
         }
         if !state.is_busy() {
-            ticked = None;
+            last_tick = None;
         }
-        if std::mem::take(&mut state.suspend) {
+        if state.suspend {
+            state.suspend = false;
             if let Some(signal) = suspend(state, &mut console.screen, &mut signals).await? {
-                return Ok(128 + signal);
+                return Ok(EXIT_SIGNAL_BASE + signal);
             }
-            dirty = true;
+            needs_redraw = true;
         }
-        if dirty | load_home_entries(state) {
+
+        needs_redraw |= load_home_entries(state);
+        if needs_redraw {
             console.draw(state)?;
         }
     }
+}
+
+/// Handles all the input that has arrived. Returns whether a redraw is needed.
+async fn handle_input(state: &mut State, console: &mut Console) -> bool {
+    console.split_input().await;
+    let mut needs_redraw = false;
+    while let Some(item) = console.backlog.pop() {
+        needs_redraw |= run_on_worker(state, console, |state| apply(state, &item));
+    }
+    needs_redraw
+}
+
+/// Runs `change` on the worker thread. Returns whether `change` or the console needs a redraw.
+fn run_on_worker(
+    state: &mut State,
+    console: &mut Console,
+    change: impl Fn(&mut State) -> bool + Sync,
+) -> bool {
+    let mut has_changed = false;
+    let needs_redraw = console.carry_out(state, &mut |state| has_changed = change(state));
+    has_changed || needs_redraw
 }
 
 /// Creates an interval timer that skips missed ticks.
@@ -253,7 +288,7 @@ async fn suspend(
     Ok(None)
 }
 
-/// Returns whether a redraw is needed.
+/// Gives an item of input to the application. Returns whether a redraw is needed.
 fn apply(state: &mut State, item: &InputItem) -> bool {
     match item {
         InputItem::Burst(text) => apply_burst(state, text),
@@ -267,21 +302,38 @@ fn apply(state: &mut State, item: &InputItem) -> bool {
 /// such as a script would send, which is replayed key by key. The line may start with the key that
 /// opens the search palette, and may end with Enter.
 fn apply_burst(state: &mut State, text: &str) -> bool {
-    let (mut line, has_enter) = text.strip_suffix('\n').map_or((text, false), |line| (line, true));
-    let is_one_line = !line.contains('\n') && !app::is_too_small(state);
-    if is_one_line && navigate_talk::paste(state, line) {
-        return !has_enter || app::input(state, Code::Enter);
+    let has_enter = text.ends_with('\n');
+    let line = text.strip_suffix('\n').unwrap_or(text);
+    if line.contains('\n') || app::is_too_small(state) {
+        return app::input(state, Event::Paste(text.to_owned()));
     }
-    if let Some(first) = line.chars().next().filter(|_| is_one_line && !state.has_text_input())
+
+    let is_taken_by_talk = navigate_talk::paste(state, line);
+    if !is_taken_by_talk {
+        let typed = press_leading_palette_key(state, line);
+        if !state.has_text_input() {
+            return app::input(state, Event::Paste(text.to_owned()));
+        }
+        for c in typed.chars() {
+            app::input(state, Code::Char(if c == '\t' { ' ' } else { c }));
+        }
+    }
+
+    if has_enter {
+        app::input(state, Code::Enter);
+    }
+    true
+}
+
+/// Opens the palette if `line` starts with its key and no text field is open. Returns the part of
+/// the line that remains to be typed.
+fn press_leading_palette_key<'a>(state: &mut State, line: &'a str) -> &'a str {
+    if !state.has_text_input()
+        && let Some(first) = line.chars().next()
         && state.keymap.action(Code::Char(first)) == Some(Action::Palette)
     {
         app::input(state, Code::Char(first));
-        line = &line[first.len_utf8()..];
+        return &line[first.len_utf8()..];
     }
-    if !is_one_line || !state.has_text_input() {
-        return app::input(state, Event::Paste(text.to_owned()));
-    }
-    let keys = line.chars().map(|c| Code::Char(if c == '\t' { ' ' } else { c }));
-    keys.chain(has_enter.then_some(Code::Enter)).for_each(|key| _ = app::input(state, key));
-    true
+    line
 }

@@ -36,12 +36,31 @@ pub struct Wait {
     meter: Meter,
     theme: Theme,
     began: Instant,
-    /// The highest share so far. A beat that plays several runs begins to count anew with each.
-    share: Option<f64>,
+    /// The highest progress so far, from 0 to 1. The meter starts again with each run of a beat.
+    progress: Option<f64>,
     is_stopping: bool,
 }
 
 impl Wait {
+    /// Starts a wait, with the state's meter reset.
+    fn begin(state: &mut State) -> Wait {
+        let meter = state.app_mut().meter.get_or_insert_default().clone();
+        meter.reset();
+        Wait {
+            meter,
+            theme: state.theme.clone(),
+            began: Instant::now(),
+            progress: None,
+            is_stopping: false,
+        }
+    }
+
+    fn update_progress(&mut self) {
+        if self.meter.share() > self.progress {
+            self.progress = self.meter.share();
+        }
+    }
+
     pub(super) fn stop(&mut self) {
         self.is_stopping = true;
         self.meter.ask_to_stop();
@@ -52,10 +71,11 @@ impl Wait {
         let area = screen.rows().next_back().unwrap_or_default();
         let mut buf = Buffer::empty(area);
         clear_area(&self.theme, area, &mut buf);
-        let doing = if self.is_stopping { " Stopping " } else { " Working " };
-        let mut row = Row::new(&self.theme).say(StyleRole::Accent, doing);
-        if let Some(share) = self.share {
-            let filled = (share * BAR_WIDTH as f64) as usize;
+
+        let label = if self.is_stopping { " Stopping " } else { " Working " };
+        let mut row = Row::new(&self.theme).say(StyleRole::Accent, label);
+        if let Some(progress) = self.progress {
+            let filled = (progress * BAR_WIDTH as f64) as usize;
             row.add(StyleRole::Accent, "█".repeat(filled));
             row.add(StyleRole::Border, "·".repeat(BAR_WIDTH - filled));
             row.add(StyleRole::Text, " ");
@@ -65,6 +85,7 @@ impl Wait {
             row.add(StyleRole::Title, "   Esc");
             row.add(StyleRole::Muted, " stops");
         }
+
         row.draw(area, &mut buf);
         self.theme.finish(area, &mut buf);
         buf
@@ -74,32 +95,25 @@ impl Wait {
 /// Does `work`, and calls `meanwhile` for each frame that passes. Returns whether the work was stopped,
 /// in which case it has left the state as it was.
 pub fn run(state: &mut State, work: &mut Work<'_>, meanwhile: &mut dyn FnMut(&mut Wait)) -> bool {
-    let mut wait = Wait {
-        meter: state.app_mut().meter.get_or_insert_default().clone(),
-        theme: state.theme.clone(),
-        began: Instant::now(),
-        share: None,
-        is_stopping: false,
-    };
-    wait.meter.reset();
-    let has_run = thread::scope(|scope| {
+    let mut wait = Wait::begin(state);
+    let has_spawned = thread::scope(|scope| {
         // The sender sends nothing. It is dropped when the work ends, even in a panic.
-        let (working, ended) = mpsc::channel::<()>();
-        let thread = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, || {
-            let _working = working;
+        let (sender, receiver) = mpsc::channel::<()>();
+        let spawned = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, || {
+            let _sender = sender;
             work(state);
         });
-        while ended.recv_timeout(FRAME) == Err(RecvTimeoutError::Timeout) {
-            if wait.meter.share() > wait.share {
-                wait.share = wait.meter.share();
-            }
+        while receiver.recv_timeout(FRAME) == Err(RecvTimeoutError::Timeout) {
+            wait.update_progress();
             meanwhile(&mut wait);
         }
-        thread.is_ok()
+        spawned.is_ok()
     });
-    if !has_run {
+    // If no thread could be started, do the work on this one.
+    if !has_spawned {
         work(state);
     }
+
     let has_stopped = wait.meter.has_stopped();
     wait.meter.reset();
     has_stopped
@@ -107,14 +121,16 @@ pub fn run(state: &mut State, work: &mut Work<'_>, meanwhile: &mut dyn FnMut(&mu
 
 /// Advances the state by `real` time, and calls `meanwhile` for each frame by which that is late.
 pub fn tick(state: &mut State, real: Duration, meanwhile: &mut dyn FnMut(&mut Wait)) {
-    let budget = if state.only_asks() { ANALYSIS_BUDGET } else { PLAYING_BUDGET };
+    let is_analysing = state.only_asks();
+    let budget = if is_analysing { ANALYSIS_BUDGET } else { PLAYING_BUDGET };
     let deadline = Instant::now() + budget;
     let mut work = |state: &mut State| {
         app::tick(state, real.as_micros() as u64, &mut || Instant::now() >= deadline);
     };
+
     // One step of an analysis or of an incident can be long. Plain playback is not worth a thread.
     let is_incident = state.lab.as_ref().is_some_and(|lab| lab.incident.shown().is_some());
-    if state.only_asks() || is_incident {
+    if is_analysing || is_incident {
         run(state, &mut work, meanwhile);
     } else {
         work(state);
