@@ -20,7 +20,8 @@ macro_rules! impl_count {
 impl_count!(u8, u16, u32, u64, usize);
 
 /// Formats a number with thousands separators: `3,381`.
-pub(crate) fn thousands(number: u64) -> String {
+pub(crate) fn thousands(number: impl Count) -> String {
+    let number = number.to_u64();
     if number < 1_000 {
         return number.to_string();
     }
@@ -39,7 +40,7 @@ pub(crate) fn noun(number: impl Count, singular: &str) -> String {
 
 /// Formats a number with a regular noun: `1 write`, `1,598 writes`.
 pub(crate) fn count(number: impl Count, singular: &str) -> String {
-    format!("{} {}", thousands(number.to_u64()), noun(number, singular))
+    format!("{} {}", thousands(number), noun(number, singular))
 }
 
 /// Joins items with commas and a conjunction: `a, b and c`.

@@ -29,7 +29,7 @@ pub(super) fn said(session: &Session, harm: Harm, count: u64, are_aborted: bool)
         _ => return said,
     };
     if u64::from(all) > count {
-        said.statement = format!("{} ({} {scope})", said.statement, english::thousands(all.into()));
+        said.statement = format!("{} ({} {scope})", said.statement, english::thousands(all));
     }
     said
 }

@@ -137,7 +137,7 @@ fn omissions(search: &FolderSearch, folder: &Path) -> Vec<String> {
         lines.push(format!("Skipped {others} without the ending {ENDING}."));
     }
     for path in &search.truncated {
-        let limit = english::thousands(files::LISTED_MAX as u64);
+        let limit = english::thousands(files::LISTED_MAX);
         lines.push(format!("warning: only {limit} entries of {} were read", path.display()));
     }
     lines

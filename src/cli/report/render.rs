@@ -173,7 +173,7 @@ impl Display for Requests {
             String::new()
         };
         let correct = counts.served() - counts.declined - counts.wrong();
-        let mut totals = vec![format!("{} ok{partial}", english::thousands(correct.into()))];
+        let mut totals = vec![format!("{} ok{partial}", english::thousands(correct))];
         let others = [
             (counts.wrong().into(), "wrong"),
             (counts.declined.into(), "declined as specified"),

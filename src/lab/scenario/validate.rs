@@ -63,9 +63,9 @@ pub(crate) fn check_scenario(scenario: &Scenario) -> Checked {
     {
         let services = spec.parts.iter().filter(|(_, service)| service.calls.is_none());
         let total =
-            english::thousands(services.map(|(_, service)| u64::from(service.copies)).sum());
+            english::thousands(services.map(|(_, service)| u64::from(service.copies)).sum::<u64>());
         let message = format!("the services have {total} instances in total");
-        let expected = format!("at most {}", english::thousands(u64::from(NODES_MAX)));
+        let expected = format!("at most {}", english::thousands(NODES_MAX));
         return Err(Problem::at(&[Field("protocol")], message, expected));
     }
     check_number(&[Field("nodes")], u64::from(scenario.nodes), 1, u64::from(NODES_MAX))?;

@@ -69,10 +69,10 @@ impl<'a> Edge<'a> {
         let services = self.layout.parts.iter().filter(|part| !part.is_outside());
         let pools = services.filter_map(|part| {
             let (pool, instances) = (part.spec.needs.get(callee)?.pool, part.spec.copies);
-            Some(format!("{instances} × {} for {}", english::thousands(pool.into()), part.name))
+            Some(format!("{instances} × {} for {}", english::thousands(pool), part.name))
         });
         let pools: Vec<String> = pools.collect();
-        let limit = english::thousands(self.callee.spec.max_connections.unwrap_or_default().into());
+        let limit = english::thousands(self.callee.spec.max_connections.unwrap_or_default());
         let text = format!("{callee} has all its {limit} connections open");
         if pools.is_empty() {
             return text;

@@ -162,7 +162,7 @@ impl Filling<'_> {
             Field::Text => found.text.clone(),
             Field::Event => found.record.to_string(),
             Field::Took => span(found.took?),
-            Field::Count => english::thousands(u64::from(found.count)),
+            Field::Count => english::thousands(found.count),
         })
     }
 

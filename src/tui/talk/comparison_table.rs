@@ -97,11 +97,7 @@ fn request_cells(session: &Session) -> [(StyleRole, String); 2] {
     let counts = requests.counts(Instant::ZERO, next);
     let failed = counts.failed();
     let style = if failed == 0 { StyleRole::Healthy } else { StyleRole::Failure };
-    let share = format!(
-        "{} of {}",
-        english::thousands(failed.into()),
-        english::thousands(counts.total().into())
-    );
+    let share = format!("{} of {}", english::thousands(failed), english::thousands(counts.total()));
     let succeeded = requests.newest(next).filter(|it| !it.status.is_failed());
     let slowest = succeeded.map(|request| request.latency).max();
     [(style, share), (StyleRole::Text, slowest.map_or_else(|| "none".to_owned(), span))]
@@ -152,7 +148,8 @@ fn outcome_cell(summary: &RunSummary<'_>) -> (StyleRole, String) {
         (_, failed, _) => (
             StyleRole::Failure,
             format!(
-                "{failed} of {} {}",
+                "{} of {} {}",
+                english::thousands(failed),
                 english::count(calls.ended, "request"),
                 text::fate(counts)
             ),

@@ -139,7 +139,10 @@ pub(super) fn node_rows<'a>(
     let lately = event_glyphs::format_exact(LATELY);
     let text = match users.all {
         0 => format!("no attempts in the last {lately}"),
-        all => format!("{} of {} failed ({lately})", users.bad, english::count(all, "attempt")),
+        all => {
+            let failed = english::thousands(users.bad);
+            format!("{failed} of {} failed ({lately})", english::count(all, "attempt"))
+        }
     };
     let mut row = Row::new(options.theme).say(StyleRole::Muted, " clients");
     row.tab(VALUE_COLUMN);

@@ -188,13 +188,17 @@ pub(crate) fn failure(
         FailureKind::ForgedReads => Vec::from_iter(bad_reads(counts)),
         FailureKind::Failed => {
             let (failed, fate) = (counts.failed(), fate(counts));
-            let slow =
-                if counts.slow > 0 { format!(", {} slow", counts.slow) } else { String::new() };
+            let slow = if counts.slow > 0 {
+                format!(", {} slow", english::thousands(counts.slow))
+            } else {
+                String::new()
+            };
+            let number = english::thousands(failed);
             vec![
-                format!("{failed} of {} {fate}{slow}", english::count(counts.total(), "request")),
+                format!("{number} of {} {fate}{slow}", english::count(counts.total(), "request")),
                 format!("{} {fate}{slow}", english::count(failed, "request")),
-                format!("{failed} {fate}{slow}"),
-                format!("{failed} {fate}"),
+                format!("{number} {fate}{slow}"),
+                format!("{number} {fate}"),
             ]
         }
         FailureKind::Slow if counts.slow == 0 => vec![

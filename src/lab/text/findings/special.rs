@@ -136,7 +136,7 @@ pub(super) fn corrupt_reads(context: &Context<'_>, usual: Said) -> Said {
     let reads = match session.requests().counts(Instant::ZERO, session.next_record()).wrong_reads {
         0 => return usual,
         1 => "1 read returns".to_owned(),
-        count => format!("{} reads return", english::thousands(count.into())),
+        count => format!("{} reads return", english::thousands(count)),
     };
     Said { sequel: Some((true, format!("{reads} a value that no client wrote"))), ..usual }
 }

@@ -114,11 +114,10 @@ impl MeshSpec {
         let sources = self.parts.iter().filter(|(_, part)| part.calls.is_some()).count();
         let expected = "a service such as `\"users\": (rate: \"100/s\", depends_on: [\"web\"])`";
         require(sources > 0, &[], "no service generates requests", expected)?;
-        let message =
-            format!("the graph has {} traffic sources", english::thousands(sources as u64));
+        let message = format!("the graph has {} traffic sources", english::thousands(sources));
         let expected = format!(
             "at most {}; one source can stand for many users",
-            english::thousands(SOURCES_MAX as u64)
+            english::thousands(SOURCES_MAX)
         );
         require(sources <= SOURCES_MAX, &[], message, expected)?;
         // `kinds` lists the request types (such as `checkout`) that have their own call counts in

@@ -32,7 +32,7 @@ pub(super) fn verdict(debrief: &Debrief) -> Option<Verdict> {
 
 fn against(own: &Outcome, other: &Outcome, what: &str) -> String {
     let bad = english::count(own.during, "bad request");
-    format!("Clients had {bad}, against {} {what}.", other.during)
+    format!("Clients had {bad}, against {} {what}.", english::thousands(other.during))
 }
 
 fn praise(debrief: &Debrief, index: usize) -> Vec<String> {
