@@ -4,8 +4,10 @@ use super::Session;
 use super::command::{Fault, FaultStatus};
 use super::fault_log::FaultHistory;
 use super::milestone::Milestone;
+use super::recorded_branch::StatusChange;
 use super::request_log::RequestLog;
 use super::service_samples::Samples;
+use super::silent_stalls::SilentStall;
 use super::track_service_calls::CallMeter;
 use crate::lab::service_levels::{ObjectiveResult, Recorder, ServiceLevels};
 use crate::oracles::finding_facts::Evidence;
@@ -15,82 +17,86 @@ use crate::sim::collections::SmallMap;
 use crate::sim::names::Name;
 use crate::sim::state_views::RunningTimer;
 use crate::sim::{
-    Address, EventId, EventKind, FaultId, Inspection, ProtocolEvent, Reaction, Record, Utilisation,
-    WorldSnapshot,
+    Address, EventId, EventKind, FaultId, Inspection, Instant, ProcessState, ProtocolEvent,
+    Reaction, Record, Utilisation, WorldSnapshot,
 };
-use crate::sim::{Instant, ProcessState};
 
 impl Session {
     /// Returns a snapshot of the world at the current position.
     pub fn scene(&self) -> WorldSnapshot {
-        let mut scene = self.current_snapshot().driver.world().scene();
+        let mut scene = self.world().scene();
         scene.now = self.clock;
         scene
     }
 
     /// Returns the internal state of one node.
     pub fn inspect(&self, who: Address, rows: usize) -> Option<Inspection> {
-        self.current_snapshot().driver.world().inspect(who, rows)
+        self.world().inspect(who, rows)
     }
 
     /// Lists a node's running timers in order of expiry.
     pub(crate) fn timers(&self, who: Address) -> Vec<RunningTimer> {
-        self.current_snapshot().driver.world().timers(who)
+        self.world().timers(who)
     }
 
     /// Returns the running instance of a service that is the next to finish its own work on a
     /// request, with the timer of that work.
     pub(crate) fn next_work(&self, scene: &WorldSnapshot) -> Option<(Address, RunningTimer)> {
+        // Only the instances in a service graph have work timers.
         self.scenario.services()?;
-        let running = scene.nodes.iter().filter(|it| it.life == ProcessState::Up);
-        let work =
-            |who| Some((who, self.timers(who).into_iter().find(|it| it.name == WORK_TIMER)?));
-        running.filter_map(|it| work(it.address)).min_by_key(|(_, timer)| timer.due)
+        scene
+            .nodes
+            .iter()
+            .filter(|node| node.life == ProcessState::Up)
+            .filter_map(|node| Some((node.address, self.work_timer(node.address)?)))
+            .min_by_key(|(_, timer)| timer.due)
+    }
+
+    fn work_timer(&self, instance: Address) -> Option<RunningTimer> {
+        self.timers(instance).into_iter().find(|timer| timer.name == WORK_TIMER)
     }
 
     /// Returns the finished client requests of the current branch, including those that finish
     /// after the current position.
     pub(crate) fn requests(&self) -> &RequestLog {
-        &self.current.requests
+        &self.current.history.requests
     }
 
     /// Returns the recorder of success rates and latencies for the current branch, if the scenario
     /// is a service graph. Pass it [`Session::clock`] to measure up to the current position.
     pub(crate) fn service_levels(&self) -> Option<&Recorder> {
-        self.current.service_levels.as_ref().filter(|_| self.scenario.services().is_some())
+        let recorder = self.current.history.service_levels.as_ref()?;
+        let is_service_graph = self.scenario.services().is_some();
+        is_service_graph.then_some(recorder)
     }
 
     /// Returns the service levels up to the current position, if the scenario has an SLO.
     pub(crate) fn slo_levels(&self) -> Option<ServiceLevels> {
-        let recorder = self.current.service_levels.as_ref();
-        recorder.filter(|_| !self.scenario.slo.is_empty()).map(|it| it.levels(self.clock))
+        if self.scenario.slo.is_empty() {
+            return None;
+        }
+        let recorder = self.current.history.service_levels.as_ref()?;
+        Some(recorder.levels(self.clock))
     }
 
     /// Checks each of the scenario's objectives up to the current position.
     pub(crate) fn objectives(&self) -> Vec<ObjectiveResult> {
-        self.slo_levels().map_or_else(Vec::new, |it| it.check_objectives(&self.scenario.slo))
+        let Some(levels) = self.slo_levels() else { return Vec::new() };
+        levels.check_objectives(&self.scenario.slo)
     }
 
     /// Returns the per-second samples of a service graph up to the current position. The list is
     /// empty if the scenario is not a service graph.
     pub(crate) fn samples(&self) -> Samples {
-        self.current_snapshot()
-            .meter
-            .as_ref()
-            .map(|meter| meter.samples_until(self.clock))
-            .unwrap_or_default()
+        let Some(meter) = &self.current_snapshot().meter else { return Samples::new() };
+        meter.samples_until(self.clock)
     }
 
     /// Returns the per-second samples of a service graph for the whole branch, including those
     /// after the current position.
     pub(crate) fn samples_ahead(&self) -> Samples {
-        let now = self.frontier().at.max(self.clock);
-        self.current
-            .frontier
-            .meter
-            .as_ref()
-            .map(|meter| meter.samples_until(now))
-            .unwrap_or_default()
+        let Some(meter) = &self.current.frontier.meter else { return Samples::new() };
+        meter.samples_until(self.frontier().at.max(self.clock))
     }
 
     /// Returns statistics on recent calls between services at the current position, or `None` if
@@ -101,7 +107,7 @@ impl Session {
 
     /// Returns a node's utilisation, or `None` if it is not a service instance.
     pub fn pressure(&self, who: Address) -> Option<Utilisation> {
-        self.current_snapshot().driver.world().pressure(who)
+        self.world().pressure(who)
     }
 
     /// Returns the trace record `id`, if it precedes the current position and is still in memory.
@@ -109,16 +115,15 @@ impl Session {
         if id >= self.next_record() {
             return None;
         }
-        let first = self.regenerated.first().map(|record| record.id);
-        match first {
-            Some(first) if id >= first => self.regenerated.get((id.0 - first.0) as usize),
-            _ => self.current.trace.get(id),
+        match self.regenerated.first() {
+            Some(first) if id >= first.id => self.regenerated.get((id.0 - first.id.0) as usize),
+            _ => self.current.history.trace.get(id),
         }
     }
 
     /// Returns the id that the next record will have.
     pub fn next_record(&self) -> EventId {
-        self.current_snapshot().driver.world().next_record()
+        self.current_snapshot().next_record()
     }
 
     /// Iterates over the in-memory trace records up to the session's current position, newest
@@ -130,36 +135,39 @@ impl Session {
 
     /// Returns the id of the oldest record that is available without replaying.
     pub fn memory_begins(&self) -> EventId {
-        let again = self.regenerated.first().map(|record| record.id);
-        again.unwrap_or_else(|| self.current.trace.first())
+        match self.regenerated.first() {
+            Some(record) => record.id,
+            None => self.current.history.trace.first(),
+        }
     }
 
     /// Pairs a finding with the trace records that it cites as evidence, so that callers can look
     /// up details such as the nodes involved.
     pub(crate) fn evidence<'a>(&'a self, finding: &'a Finding) -> Evidence<'a> {
-        let record = |id| self.record(id).or_else(|| self.current.trace.evidence(id));
-        let values = finding.evidence.iter().filter_map(|id| self.chosen_value(*id));
-        let names = values.map(|it| self.names().value(it));
-        let chosen = self.facts().decides_once.then(|| names.collect());
-        let evidence = Evidence::of(finding, record);
-        Evidence { chosen, lone_decider: self.lone_decider(&evidence.records), ..evidence }
+        let trace = &self.current.history.trace;
+        let mut evidence =
+            Evidence::of(finding, |id| self.record(id).or_else(|| trace.evidence(id)));
+        if self.facts().decides_once {
+            let values = finding.evidence.iter().filter_map(|id| self.chosen_value(*id));
+            evidence.chosen = Some(values.map(|value| self.names().value(value)).collect());
+        }
+        evidence.lone_decider = self.lone_decider(&evidence.records);
+        evidence
     }
 
     /// Returns the node that made both of two conflicting decisions, as one may after losing its
     /// disk. The evidence cites only the first node to decide, so look for others in the trace.
     fn lone_decider(&self, evidence: &[&Record]) -> Option<Address> {
-        let decided = |record: &Record| match record.what {
-            EventKind::Noted(ProtocolEvent::Decided { slot, .. }) => Some(slot),
-            _ => None,
-        };
         let [first, second] = evidence else { return None };
-        let slot = decided(first)?;
-        if decided(second) != Some(slot) || first.who != second.who {
+        let slot = decided_slot(first)?;
+        if decided_slot(second) != Some(slot) || first.who != second.who {
             return None;
         }
+
         let mut between = (first.id.0..second.id.0).map_while(|id| self.record(EventId(id)));
-        let is_shared = between.any(|other| other.who != first.who && decided(other) == Some(slot));
-        if is_shared { None } else { first.who }
+        let has_other_decider =
+            between.any(|record| record.who != first.who && decided_slot(record) == Some(slot));
+        if has_other_decider { None } else { first.who }
     }
 
     /// Returns the value decided in a record, if the node counted a quorum for it. A node that is
@@ -168,26 +176,27 @@ impl Session {
         let decision = self.record(decision)?;
         let EventKind::Noted(ProtocolEvent::Decided { .. }) = decision.what else { return None };
         let arrival = self.record(decision.because.first()?.id())?;
-        match (self.reaction(arrival.id)?, self.carried(arrival.because.first()?.id())?) {
-            (Reaction::Counts { have, needed, .. }, Name::Value(value)) => {
-                (have >= needed).then_some(value)
-            }
-            _ => None,
-        }
+        let sending = arrival.because.first()?.id();
+
+        let Reaction::Counts { have, needed, .. } = self.reaction(arrival.id)? else { return None };
+        let Name::Value(value) = self.carried(sending)? else { return None };
+        (have >= needed).then_some(value)
     }
 
     /// Iterates over the oracles' signals (findings raised or cleared) up to the current position,
     /// oldest first. Findings that their oracle has since retracted are left out.
     pub fn signals(&self) -> impl Iterator<Item = &Signal> {
-        let (next, retracted) = (self.next_record(), self.panel().retracted());
-        let so_far = self.current.signals.iter().take_while(move |signal| signal.event() < next);
+        let next = self.next_record();
+        let retracted = self.panel().retracted();
+        let so_far =
+            self.current.history.signals.iter().take_while(move |signal| signal.event() < next);
         so_far.filter(move |signal| !retracted.contains(&signal.property()))
     }
 
     /// Iterates over the findings that oracles raised or cleared before the trace record `end`,
     /// newest first.
     pub fn signals_before(&self, end: EventId) -> impl Iterator<Item = &Signal> {
-        self.current.signals.iter().rev().skip_while(move |signal| signal.event() >= end)
+        self.current.history.signals.iter().rev().skip_while(move |signal| signal.event() >= end)
     }
 
     /// Lists the active findings: those raised and not yet cleared.
@@ -197,11 +206,19 @@ impl Session {
 
     /// Returns when a finding was withdrawn, which can be at the very record that raised it.
     pub(crate) fn end_of(&self, finding: &Finding) -> Option<Instant> {
-        let own = self
-            .signals()
-            .filter(|it| (it.property(), it.subject()) == (finding.property, finding.subject));
-        let mut later = own.skip_while(|it| it.raised().is_none_or(|it| it.event < finding.event));
-        later.find_map(|it| if let Signal::Cleared { at, .. } = it { Some(*at) } else { None })
+        let mut is_raised = false;
+        for signal in self.signals() {
+            if signal.property() != finding.property || signal.subject() != finding.subject {
+                continue;
+            }
+            match signal {
+                Signal::Raised(raised) if raised.event >= finding.event => is_raised = true,
+                Signal::Cleared { at, .. } if is_raised => return Some(*at),
+                // An earlier finding with the same property and subject.
+                _ => {}
+            }
+        }
+        None
     }
 
     /// Returns each oracle's verdict at the session's current position.
@@ -217,54 +234,57 @@ impl Session {
     /// Iterates over the notable events (such as elections) of the current branch, including those
     /// after the current position.
     pub fn milestones(&self) -> impl DoubleEndedIterator<Item = &Milestone> {
-        self.current.milestones.iter()
+        self.current.history.milestones.iter()
     }
 
     /// Iterates over the fault injections and heals up to the session's current position.
     pub fn fates(&self) -> impl Iterator<Item = (EventId, FaultId, FaultStatus)> {
+        self.status_changes().map(|change| (change.record, change.fault, change.status))
+    }
+
+    /// Like [`Session::fates`], but with named fields.
+    pub(super) fn status_changes(&self) -> impl Iterator<Item = &StatusChange> {
         let next = self.next_record();
-        self.current.status_changes.iter().copied().take_while(move |(record, ..)| *record < next)
+        self.current.history.status_changes.iter().take_while(move |change| change.record < next)
     }
 
     /// Lists the faults injected up to the session's current position, each with its status:
     /// latent, active or healed.
     pub fn faults(&self) -> Vec<(Fault, FaultStatus)> {
         let activations = &self.current_snapshot().activations.first;
-        let mut stages: SmallMap<FaultId, FaultStatus> =
-            self.fates().map(|(_, fault, stage)| (fault, stage)).collect();
-        for (id, stage) in &mut stages {
-            if *stage == FaultStatus::Dormant && activations.contains_key(id) {
-                *stage = FaultStatus::Active;
+        let latest_statuses: SmallMap<FaultId, FaultStatus> =
+            self.status_changes().map(|change| (change.fault, change.status)).collect();
+
+        let mut faults = Vec::new();
+        for (id, mut status) in latest_statuses {
+            let Some(mut fault) = self.faults.get(&id).cloned() else { continue };
+            if status == FaultStatus::Dormant && activations.contains_key(&id) {
+                status = FaultStatus::Active;
             }
-        }
-        let known = stages
-            .into_iter()
-            .filter_map(|(id, stage)| self.faults.get(&id).map(|fault| (fault.clone(), stage)));
-        let dated = known.map(|(mut fault, stage)| {
             // A sentence's fault begins when it acts, which is not known in advance.
             if self.is_scripted(fault.id)
-                && let Some((_, at)) = self.fault_history(fault.id).applied
+                && let Some((_, applied_at)) = self.fault_history(fault.id).applied
             {
-                fault.at = at;
+                fault.at = applied_at;
             }
-            (fault, stage)
-        });
-        dated.collect()
+            faults.push((fault, status));
+        }
+        faults
     }
 
     /// Lists the periods up to the current position in which a node had a long queue.
     pub(crate) fn backlogs(&self) -> impl Iterator<Item = (Instant, Instant)> {
-        self.current_snapshot().backlogs.periods.iter().copied()
+        self.current_snapshot().backlogs.periods.iter().map(|period| (period.start, period.end))
     }
 
     /// Lists the stalls that no event announced, oldest first.
-    pub(crate) fn silent_stalls(&self) -> impl Iterator<Item = &super::silent_stalls::SilentStall> {
+    pub(crate) fn silent_stalls(&self) -> impl Iterator<Item = &SilentStall> {
         self.current_snapshot().silent_stalls.periods.iter()
     }
 
     /// Lists the crashes, pauses and restarts up to the current position, oldest first.
     pub(crate) fn lives(&self) -> impl Iterator<Item = (Instant, Address, ProcessState)> {
-        self.current.faults.lives(self.next_record())
+        self.current.history.faults.lives(self.next_record())
     }
 
     /// Returns whether a peer that has not crashed suspects a node, or has declared it dead.
@@ -274,14 +294,14 @@ impl Session {
 
     /// Returns what a fault has done up to the current position, and who has noticed.
     pub(crate) fn fault_history(&self, fault: FaultId) -> FaultHistory {
-        self.current.faults.history(fault, self.next_record())
+        self.current.history.faults.history(fault, self.next_record())
     }
 
     /// Returns the nodes that a fault affected when it first took effect, or `None` if it has not
     /// taken effect yet.
     pub fn targets_of(&self, fault: FaultId) -> Option<&[Address]> {
-        let (record, who) = self.current.fault_targets.get(&fault)?;
-        (*record < self.next_record()).then_some(who)
+        let targets = self.current.history.fault_targets.get(&fault)?;
+        (targets.record < self.next_record()).then_some(&targets.nodes)
     }
 
     /// Returns the id of the trace record with which the fault began to make the run differ from
@@ -298,5 +318,13 @@ impl Session {
     /// Returns the first record which shows that an equivocating node has contradicted itself.
     pub(crate) fn first_conflict(&self, fault: FaultId) -> Option<&Record> {
         self.current_snapshot().conflicts.first.get(&fault)
+    }
+}
+
+/// Returns the log slot that a record decides, if it is a decision.
+const fn decided_slot(record: &Record) -> Option<u64> {
+    match record.what {
+        EventKind::Noted(ProtocolEvent::Decided { slot, .. }) => Some(slot),
+        _ => None,
     }
 }

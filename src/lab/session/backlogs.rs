@@ -12,18 +12,27 @@ pub(crate) const BACKLOG_MIN: usize = 8;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Backlogs {
-    pub periods: Vector<(Instant, Instant)>,
+    pub periods: Vector<Backlog>,
+}
+
+/// A period in which some node had a long queue.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Backlog {
+    pub start: Instant,
+    pub end: Instant,
 }
 
 impl Backlogs {
     pub(super) fn observe(&mut self, record: &Record, world: &dyn Sim) {
-        let (EventKind::Delivered { .. }, Some(node)) = (&record.what, record.who) else { return };
-        if queue_length(world, node) < Some(BACKLOG_MIN) {
+        let EventKind::Delivered { .. } = record.what else { return };
+        let Some(node) = record.who else { return };
+        if queue_length(world, node).is_none_or(|length| length < BACKLOG_MIN) {
             return;
         }
+
         match self.periods.back_mut() {
-            Some((_, end)) if record.at <= *end + BURST_GAP => *end = record.at,
-            _ => self.periods.push_back((record.at, record.at)),
+            Some(last) if record.at <= last.end + BURST_GAP => last.end = record.at,
+            _ => self.periods.push_back(Backlog { start: record.at, end: record.at }),
         }
     }
 }

@@ -5,32 +5,43 @@ use imbl::Vector;
 use crate::sim::EventId;
 
 #[derive(Clone, Debug)]
-pub(super) struct ByRecord<T: Copy>(Vector<(EventId, T)>);
+pub(super) struct ByRecord<T: Copy> {
+    /// Sorted by record.
+    entries: Vector<Entry<T>>,
+}
+
+#[derive(Clone, Debug)]
+struct Entry<T> {
+    record: EventId,
+    fact: T,
+}
 
 impl<T: Copy> Default for ByRecord<T> {
     fn default() -> ByRecord<T> {
-        ByRecord(Vector::new())
+        ByRecord { entries: Vector::new() }
     }
 }
 
 impl<T: Copy> ByRecord<T> {
-    /// Adds facts about new records, and forgets as many of those before `oldest`.
+    /// Adds facts about new records. For each one, forgets a fact about a record before `oldest`.
     pub fn extend(&mut self, facts: Vec<(EventId, T)>, oldest: EventId) {
-        for fact in facts {
-            if self.0.front().is_some_and(|first| first.0 < oldest) {
-                self.0.pop_front();
+        for (record, fact) in facts {
+            if self.entries.front().is_some_and(|entry| entry.record < oldest) {
+                self.entries.pop_front();
             }
-            self.0.push_back(fact);
+            self.entries.push_back(Entry { record, fact });
         }
     }
 
     pub fn get(&self, id: EventId) -> Option<T> {
-        Some(self.0[self.0.binary_search_by_key(&id, |it| it.0).ok()?].1)
+        let index = self.entries.binary_search_by_key(&id, |entry| entry.record).ok()?;
+        Some(self.entries[index].fact)
     }
 
     /// Forgets the record `from` and all later ones.
     pub fn truncate(&mut self, from: EventId) {
-        let (Ok(kept) | Err(kept)) = self.0.binary_search_by_key(&from, |it| it.0);
-        self.0.truncate(kept);
+        let (Ok(index) | Err(index)) =
+            self.entries.binary_search_by_key(&from, |entry| entry.record);
+        self.entries.truncate(index);
     }
 }

@@ -82,7 +82,7 @@ impl FaultStatus {
     pub(crate) const fn title(self) -> &'static str {
         match self {
             FaultStatus::Dormant => "latent",
-            stage => stage.word(),
+            status => status.word(),
         }
     }
 
@@ -107,6 +107,6 @@ impl FaultStatus {
 /// Describes a change to the cluster membership toggle: "membership change requested" if `on`,
 /// otherwise "membership change reverted". Returns `None` if `switch` names another toggle.
 pub fn asked_for(switch: &str, on: bool) -> Option<&'static str> {
-    let wish = if on { "membership change requested" } else { "membership change reverted" };
-    (switch == NEXT_MEMBERS).then_some(wish)
+    let description = if on { "membership change requested" } else { "membership change reverted" };
+    (switch == NEXT_MEMBERS).then_some(description)
 }

@@ -2,19 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use super::Session;
-use super::command::{Fault, Origin, RunCommand};
+use super::command::RunCommand;
+use super::scenario_variant::as_written;
+use super::{CommandInput, Session};
 use crate::lab::parse::Problem;
 use crate::lab::scenario::script::validate::{self, LINES_MAX};
 use crate::lab::scenario::script::{SEED_COMMENT, idle, moments};
 use crate::lab::scenario::validate::{RUN_MAX, require};
 use crate::lab::scenario::{PlannedSwitch, Scenario};
 use crate::protocols::ProtocolSpec;
-use crate::sim::Address;
 use crate::sim::kernel::director::{self, Clock, Director, Waiting};
 use crate::sim::script::directive::{self, Cue, NO_FAULT};
 use crate::sim::script::{Naming, Sentence};
-use crate::sim::{FaultId, Input, Instant, Span, TraceLevel, TraceSink, WorldSnapshot};
+use crate::sim::{
+    Address, FaultId, Instant, Span, TimedInput, TraceLevel, TraceSink, WorldSnapshot,
+};
 
 impl RunCommand {
     pub(crate) fn say(sentence: &Sentence) -> RunCommand {
@@ -30,44 +32,47 @@ impl RunCommand {
 impl Scenario {
     /// Returns a title that stays true whatever a user does to the run, unlike "…, no faults".
     pub(crate) fn neutral_title(&self) -> String {
-        match (self.services(), self.nodes) {
-            (Some(_), _) => self.title.clone(),
-            (None, 1) => format!("{} with one node", self.protocol.entry().display_name()),
-            (None, nodes) => format!("{} with {nodes} nodes", self.protocol.entry().display_name()),
+        if self.services().is_some() {
+            return self.title.clone();
+        }
+        let protocol = self.protocol.entry().display_name();
+        match self.nodes {
+            1 => format!("{protocol} with one node"),
+            nodes => format!("{protocol} with {nodes} nodes"),
         }
     }
 }
 
 impl Session {
     pub(crate) fn director(&self) -> Option<&Director> {
-        Director::of(self.current_snapshot().driver.world())
+        Director::of(self.world())
     }
 
     /// Returns whether a script or the user controls the timers.
     pub(crate) fn is_directed(&self) -> bool {
-        self.director().is_some_and(|it| it.clock != Clock::Running)
+        self.director().is_some_and(|director| director.clock != Clock::Running)
     }
 
     pub(crate) fn naming(&self) -> Naming {
-        director::naming(self.current_snapshot().driver.world())
+        director::naming(self.world())
     }
 
     /// Returns whether the run is still the one that its script describes: the user has injected
     /// nothing, and each switch is as the scenario has it.
     pub(crate) fn is_as_scripted(&self, scene: &WorldSnapshot) -> bool {
-        let mut given = self.commands.iter().filter(|(at, _)| *at <= scene.now);
-        let mut turns = BTreeMap::new();
-        let is_untouched = given.all(|(_, command)| match command {
-            // A switch is always turned to the value that it did not have.
-            RunCommand::Set { switch, .. } if command.sentence().is_none() => {
-                *turns.entry(switch).or_insert(0) += 1;
-                true
+        let mut toggle_counts = BTreeMap::new();
+        for (_, command) in self.commands.iter().filter(|(at, _)| *at <= scene.now) {
+            match command {
+                RunCommand::Set { switch, .. } if command.sentence().is_none() => {
+                    *toggle_counts.entry(switch).or_insert(0) += 1;
+                }
+                _ => return false,
             }
-            _ => false,
-        });
-        is_untouched
-            && turns.values().all(|count| count % 2 == 0)
-            && !moments::is_altered(&self.scenario)
+        }
+
+        // A switch is always turned to the value that it did not have.
+        let are_switches_restored = toggle_counts.values().all(|count| count % 2 == 0);
+        are_switches_restored && !moments::is_altered(&self.scenario)
     }
 
     pub(crate) fn has_sentences(&self) -> bool {
@@ -86,30 +91,35 @@ impl Session {
         if !self.has_sentences() {
             return true;
         }
-        let mut inputs = self.journal().iter().enumerate().rev();
-        let last = inputs.find_map(|(index, timed)| Some((index, Cue::of(&timed.input)?)));
-        let has_resumed = last.is_some_and(|(index, cue)| {
-            cue.sentence == Sentence::Resume && index < self.past_inputs().len()
-        });
-        // The steps and the verdict know nothing of a single lost message or an early timeout.
-        let is_of_class =
-            self.faults.values().next_back().is_none_or(|fault| fault.spec.sentence().is_none());
-        has_resumed && is_of_class && !self.is_directed() && !self.is_in_lesson()
+        // A walkthrough's steps and verdict cover only the fault classes, and not a fault that is
+        // only a sentence, such as a single lost message or an early timeout.
+        let latest_fault = self.faults.values().next_back();
+        let is_sentence_fault = latest_fault.is_some_and(|fault| fault.spec.sentence().is_some());
+        self.has_resumed() && !is_sentence_fault && !self.is_directed() && !self.is_in_lesson()
+    }
+
+    /// Returns whether the branch's last sentence is `Resume`, and has been applied.
+    fn has_resumed(&self) -> bool {
+        for (index, timed) in self.journal().iter().enumerate().rev() {
+            if let Some(cue) = Cue::of(&timed.input) {
+                return cue.sentence == Sentence::Resume && index < self.past_inputs().len();
+            }
+        }
+        false
     }
 
     pub(crate) fn waiting(&self) -> Vec<Waiting> {
-        self.director()
-            .map(|it| it.waiting(self.current_snapshot().driver.world()))
-            .unwrap_or_default()
+        let Some(director) = self.director() else { return Vec::new() };
+        director.waiting(self.world())
     }
 
     /// Returns the next input of the current branch, such as a sentence that was rewound.
-    pub(crate) fn next_input(&self) -> Option<&crate::sim::TimedInput> {
+    pub(crate) fn next_input(&self) -> Option<&TimedInput> {
         self.journal().get(self.current_snapshot().driver.applied())
     }
 
     /// Returns the inputs that have been applied so far.
-    pub(crate) fn past_inputs(&self) -> &[crate::sim::TimedInput] {
+    pub(crate) fn past_inputs(&self) -> &[TimedInput] {
         self.journal().get(..self.current_snapshot().driver.applied()).unwrap_or_default()
     }
 
@@ -118,13 +128,14 @@ impl Session {
         let Some(input) = self.next_input() else {
             return self.director().is_none_or(Director::is_quiet);
         };
-        let event = self.current_snapshot().driver.world().next_at();
-        self.director().is_some_and(Director::is_quiet) || event.is_none_or(|at| at >= input.at)
+        let next_event_at = self.world().next_at();
+        self.director().is_some_and(Director::is_quiet)
+            || next_event_at.is_none_or(|at| at >= input.at)
     }
 
     /// Returns the first line of the script that has done nothing so far.
     pub(crate) fn idle_line(&self) -> Option<Problem> {
-        validate::idle_line(&self.scenario, self.current_snapshot().driver.world())
+        validate::idle_line(&self.scenario, self.world())
     }
 
     /// Starts a branch without the commands that have been rewound, if there are any.
@@ -140,87 +151,83 @@ impl Session {
     }
 
     pub(crate) fn to_script(&self) -> Scenario {
-        let mut here = self.clone();
-        here.forget_undone();
-        let mut scenario = super::scenario_variant::as_written(&here);
-        (scenario.cell, scenario.expect) = (None, Vec::new());
-        if !here.commands.is_empty() {
+        let mut run = self.clone();
+        run.forget_undone();
+
+        let mut scenario = as_written(&run);
+        scenario.cell = None;
+        scenario.expect = Vec::new();
+        if !run.commands.is_empty() {
             scenario.title = scenario.neutral_title();
         }
-        if here.director().is_some_and(|it| it.is_manual) {
-            let at = Span(self.clock.0 + 1);
-            scenario.switches.push(PlannedSwitch {
-                at,
-                switch: directive::wrap(Sentence::Resume),
-                on: true,
-            });
+
+        // Restart a clock that the user has stopped, and leave the run time to make progress.
+        let now = Span(self.clock.0);
+        if run.director().is_some_and(|director| director.is_manual) {
+            let resume = directive::wrap(Sentence::Resume);
+            scenario.switches.push(PlannedSwitch { at: Span(now.0 + 1), switch: resume, on: true });
         }
-        scenario.until =
-            scenario.until.max(Span(self.clock.0) + scenario.bounds.progress_within).min(RUN_MAX);
+        scenario.until = scenario.until.max(now + scenario.bounds.progress_within).min(RUN_MAX);
+
         idle::comment_out(&mut scenario, self.seed);
         scenario
     }
 
     /// Returns whether a client has an open request.
     pub(crate) fn is_waiting(&self, client: Address) -> bool {
-        self.panel().truth().history().open().any(|it| it.call.0 == client)
+        let mut open_calls = self.panel().truth().history().open().map(|request| request.call);
+        open_calls.any(|(caller, _)| caller == client)
     }
 
+    /// Returns the index of the next sentence's line. The user's sentences follow the script's.
     fn next_line(&self) -> usize {
-        self.scenario.script().count()
-            + self.commands.iter().filter_map(|(_, it)| it.sentence()).count()
+        let user_sentences = self.commands.iter().filter_map(|(_, command)| command.sentence());
+        self.scenario.script().count() + user_sentences.count()
     }
 
     /// Reads a sentence of the user's, and tries it in a fork to learn whether it does anything.
     pub(crate) fn try_sentence(&self, text: &str) -> Result<Sentence, Problem> {
-        let (sentence, line) =
-            (validate::read(&self.scenario, text, self.custom.is_some())?, self.next_line());
-        require(
-            !matches!(sentence, Sentence::Start { .. }),
-            &[],
-            "the nodes have already started",
-            "this line in a scenario file",
-        )?;
-        require(
-            line + 1 < LINES_MAX || sentence == Sentence::Resume,
-            &[],
-            "the script is full",
-            format!("at most {LINES_MAX} lines"),
-        )?;
-        let (mut fork, cue) = (
-            self.current_snapshot().driver.world().fork(),
-            Cue { line, fault: NO_FAULT, sentence },
-        );
-        fork.apply(
-            fork.now() + Span(1),
-            &cue.to_input(Instant::ZERO),
-            &mut TraceSink::new(TraceLevel::Nothing),
-        );
-        let miss = Director::of(&*fork).and_then(|it| it.misses.last()).filter(|it| it.0 == line);
-        miss.map_or(Ok(cue.sentence), |(_, miss)| Err(validate::describe(miss)))
+        let sentence = validate::read(&self.scenario, text, self.custom.is_some())?;
+        let line = self.next_line();
+
+        let is_start = matches!(sentence, Sentence::Start { .. });
+        require(!is_start, &[], "the nodes have already started", "this line in a scenario file")?;
+        let has_room = line + 1 < LINES_MAX || sentence == Sentence::Resume;
+        require(has_room, &[], "the script is full", format!("at most {LINES_MAX} lines"))?;
+
+        let cue = Cue { line, fault: NO_FAULT, sentence };
+        let mut fork = self.world().fork();
+        let mut sink = TraceSink::new(TraceLevel::Nothing);
+        fork.apply(fork.now() + Span(1), &cue.to_input(Instant::ZERO), &mut sink);
+
+        if let Some(director) = Director::of(&*fork)
+            && let Some((missed_line, miss)) = director.misses.last()
+            && *missed_line == line
+        {
+            return Err(validate::describe(miss));
+        }
+        Ok(cue.sentence)
     }
 
-    /// Returns the input of a command that is a valid sentence, and registers its fault.
-    pub(super) fn sentence_input(
-        &mut self,
-        command: &RunCommand,
-        at: Instant,
-    ) -> Option<(Input, Option<FaultId>)> {
-        let sentence =
-            validate::read(&self.scenario, command.sentence()?, self.custom.is_some()).ok()?;
-        let fault = self.scenario.fault_of(&sentence, true).map(|spec| {
-            let id = FaultId(self.faults.len() as u32 + 1);
-            self.faults.insert(id, Fault { id, spec, origin: Origin::Hand, at });
-            id
-        });
-        Some((
-            Cue { line: self.next_line(), fault: fault.unwrap_or(NO_FAULT), sentence }.to_input(at),
-            fault,
-        ))
+    /// Returns the sentence of a command, if it is one and is valid in this run.
+    pub(super) fn valid_sentence(&self, command: &RunCommand) -> Option<Sentence> {
+        validate::read(&self.scenario, command.sentence()?, self.custom.is_some()).ok()
+    }
+
+    /// Translates a sentence for the simulator, and registers the fault that it injects, if any.
+    pub(super) fn sentence_to_input(&mut self, sentence: Sentence, at: Instant) -> CommandInput {
+        let is_timed = true;
+        let mut fault = None;
+        if let Some(spec) = self.scenario.fault_of(&sentence, is_timed) {
+            fault = Some(self.register_user_fault(spec, at));
+        }
+        let cue = Cue { line: self.next_line(), fault: fault.unwrap_or(NO_FAULT), sentence };
+        CommandInput { input: cue.to_input(at), fault }
     }
 
     /// Returns whether a sentence injects this fault.
     pub(crate) fn is_scripted(&self, fault: FaultId) -> bool {
-        self.director().is_some_and(|it| it.begun.iter().any(|(cue, _)| cue.fault == fault))
+        let Some(director) = self.director() else { return false };
+        director.begun.iter().any(|(cue, _)| cue.fault == fault)
     }
 }

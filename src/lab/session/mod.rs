@@ -51,10 +51,11 @@ use super::scenario::{Scenario, build_simulation};
 use super::simulation_driver::{Driver, Position};
 #[doc(hidden)]
 pub use crate::compat::modules::lab_session::*;
+use crate::faults::FaultSpec;
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::names::Register;
 use crate::sim::{
-    EventId, FaultId, Input, Instant, Record, Span, TimedInput, TraceLevel, TraceSink,
+    EventId, FaultId, Input, Instant, Record, Sim, Span, TimedInput, TraceLevel, TraceSink,
 };
 
 /// A target position for `Session::seek`.
@@ -88,6 +89,13 @@ struct InactiveBranch {
     timeline: Timeline,
     faults: BTreeMap<FaultId, Fault>,
     commands: Vec<(Instant, RunCommand)>,
+}
+
+/// A user command in the form that the simulator applies.
+struct CommandInput {
+    input: Input,
+    /// The fault that the command injects, if any.
+    fault: Option<FaultId>,
 }
 
 /// An interactive run. A clone has the same history and continues independently.
@@ -132,16 +140,7 @@ impl Session {
 
     pub(crate) fn start(scenario: Scenario, custom: Option<CustomProtocol>, seed: u64) -> Session {
         let plan = build_simulation::journal(&scenario);
-        let planned = scenario.faults.iter().zip(scenario.fault_ids()).map(|(planned, id)| {
-            let origin = Origin::Scenario(planned.id.clone());
-            let spec = planned.fault.clone();
-            (id, Fault { id, spec, origin, at: Instant(planned.at.0) })
-        });
-        let scripted = scenario.cues().filter_map(|(at, cue, spec)| {
-            let origin = Origin::Scenario(format!("line-{}", cue.line + 1));
-            Some((cue.fault, Fault { id: cue.fault, spec: spec?, origin, at }))
-        });
-        let faults = planned.chain(scripted).collect();
+        let faults = scenario_faults(&scenario);
         Session::with_schedule(Arc::new(scenario), custom, seed, plan, faults)
     }
 
@@ -149,7 +148,8 @@ impl Session {
     /// keep their ids, even if `plan` omits some of them.
     #[must_use]
     pub fn replanned(&self, plan: Vec<TimedInput>) -> Session {
-        let (scenario, custom) = (self.scenario.clone(), self.custom.clone());
+        let scenario = self.scenario.clone();
+        let custom = self.custom.clone();
         let run = Session::with_schedule(scenario, custom, self.seed, plan, self.faults.clone());
         Session { is_in_lesson: self.is_in_lesson, ..run }
     }
@@ -178,16 +178,17 @@ impl Session {
         faults: BTreeMap<FaultId, Fault>,
     ) -> Session {
         let mut sink = TraceSink::new(TraceLevel::Everything);
-        let (mut world, panel) = world_and_oracles(&scenario, custom.as_ref(), seed, &mut sink);
+        let (mut world, oracles) = world_and_oracles(&scenario, custom.as_ref(), seed, &mut sink);
         let facts = protocol_facts::of(&scenario, custom.as_ref());
         Register::install(&mut *world, facts.contents);
         let driver = Driver::new(world, plan.clone());
+
         Session {
             seed,
             plan: plan.into(),
             faults,
             commands: Vec::new(),
-            current: Timeline::begin(driver, panel, &scenario, facts, &mut sink),
+            current: Timeline::begin(driver, oracles, &scenario, facts, &mut sink),
             inactive_branches: Vec::new(),
             rewound_state: None,
             clock: Instant::ZERO,
@@ -216,6 +217,11 @@ impl Session {
         self.rewound_state.as_ref().unwrap_or(&self.current.frontier)
     }
 
+    /// Returns the simulated world at the current position.
+    fn world(&self) -> &dyn Sim {
+        self.current_snapshot().driver.world()
+    }
+
     /// Returns the point in the run that is being viewed. After a rewind, it is earlier than the
     /// furthest point simulated.
     pub fn position(&self) -> Position {
@@ -235,11 +241,12 @@ impl Session {
 
     /// Returns the run at the end of its branch, where all of the user's commands have acted.
     pub(crate) fn at_end(&self) -> Cow<'_, Session> {
-        let mut end = Cow::Borrowed(self);
-        if self.in_past() {
-            end.to_mut().seek(Seek::End);
+        if !self.in_past() {
+            return Cow::Borrowed(self);
         }
-        end
+        let mut end = self.clone();
+        end.seek(Seek::End);
+        Cow::Owned(end)
     }
 
     /// Lists the switches with their present states, and those that come with a later fault.
@@ -260,12 +267,12 @@ impl Session {
 
     /// Returns a hash of all events up to the session's current position.
     pub fn digest(&self) -> u64 {
-        self.current_snapshot().driver.world().digest()
+        self.world().digest()
     }
 
     /// Returns whether `digest`, as stored in a replay, matches the run up to the current position.
     pub(crate) fn has_digest(&self, digest: u64) -> bool {
-        digest == self.digest() || digest == self.current_snapshot().driver.world().event_digest()
+        digest == self.digest() || digest == self.world().event_digest()
     }
 
     /// Returns all inputs of the current branch, both applied and pending.
@@ -293,13 +300,23 @@ impl Session {
     /// Simulates ahead towards `target` without changing the point being viewed, so that later
     /// seeks are fast. Returns whether it got there within `moves_max` steps.
     pub(crate) fn simulate_ahead(&mut self, target: Instant, moves_max: u64) -> bool {
+        // If the user is viewing the frontier, that state becomes the past once the frontier moves.
+        let viewed_frontier =
+            if self.in_past() { None } else { Some((*self.current.frontier).clone()) };
+
         let mut sink = TraceSink::new(TraceLevel::Everything);
-        let here = self.rewound_state.is_none().then(|| (*self.current.frontier).clone());
-        let moves = (0..moves_max).take_while(|_| self.current.extend(target, &mut sink)).count();
-        if moves > 0 && here.is_some() {
-            self.rewound_state = here;
+        let mut moves = 0;
+        while moves < moves_max {
+            if !self.current.extend(target, &mut sink) {
+                break;
+            }
+            moves += 1;
         }
-        (moves as u64) < moves_max
+
+        if moves > 0 && viewed_frontier.is_some() {
+            self.rewound_state = viewed_frontier;
+        }
+        moves < moves_max
     }
 
     /// Takes one simulation step, however far in the future it is. Returns `false` if none is left.
@@ -327,162 +344,201 @@ impl Session {
     /// Goes back one step. Returns whether there was one.
     pub fn back(&mut self) -> bool {
         let moves = self.position().moves;
-        moves > 0 && self.seek(Seek::Moves(moves - 1))
+        if moves == 0 {
+            return false;
+        }
+        self.seek(Seek::Moves(moves - 1))
     }
 
     /// Moves to a position in the part of the run that has already been simulated. Returns whether
     /// the position or the clock changed.
     pub fn seek(&mut self, to: Seek) -> bool {
-        let (from, clock) = (self.position().moves, self.clock);
-        let last = self.frontier().moves;
-        let moves = match to {
-            Seek::Moves(moves) => moves,
-            Seek::Start => 0,
-            Seek::End => last,
-            Seek::Time(at) => return self.seek_time(at),
-            Seek::Record(id) => return self.seek_record(id),
-            Seek::Next(kind) => match self.milestones_of_kind(kind).find(|m| m.moves > from) {
-                Some(milestone) => milestone.moves,
-                None => last,
-            },
-            Seek::Previous(kind) => {
-                let before = self.milestones_of_kind(kind).take_while(|m| m.moves < from).last();
-                before.map_or(0, |milestone| milestone.moves)
-            }
-        };
-        self.seek_step(moves.min(last));
-        self.position().moves != from || self.clock != clock
+        let moves_before = self.position().moves;
+        let clock_before = self.clock;
+
+        match to {
+            Seek::Moves(moves) => self.seek_step(moves),
+            Seek::Start => self.seek_step(0),
+            Seek::End => self.seek_step(self.frontier().moves),
+            Seek::Time(at) => self.seek_time(at),
+            Seek::Record(id) => self.seek_step(self.step_of_record(id)),
+            Seek::Next(kind) => self.seek_step(self.step_of_next_milestone(kind)),
+            Seek::Previous(kind) => self.seek_step(self.step_of_previous_milestone(kind)),
+        }
+        self.regenerate_records();
+
+        self.position().moves != moves_before || self.clock != clock_before
+    }
+
+    /// Returns the step of the next milestone of a kind, or the frontier's if there is none.
+    fn step_of_next_milestone(&self, kind: Option<Kind>) -> u64 {
+        let current = self.position().moves;
+        let next = self.milestones_of_kind(kind).find(|milestone| milestone.moves > current);
+        next.map_or(self.frontier().moves, |milestone| milestone.moves)
+    }
+
+    /// Returns the step of the previous milestone of a kind, or 0 if there is none.
+    fn step_of_previous_milestone(&self, kind: Option<Kind>) -> u64 {
+        let current = self.position().moves;
+        let earlier =
+            self.milestones_of_kind(kind).take_while(|milestone| milestone.moves < current);
+        earlier.last().map_or(0, |milestone| milestone.moves)
     }
 
     fn milestones_of_kind(&self, kind: Option<Kind>) -> impl Iterator<Item = &Milestone> {
-        self.current.milestones.iter().filter(move |milestone| match kind {
+        self.milestones().filter(move |milestone| match kind {
             Some(kind) => milestone.kind() == kind,
             None => milestone.kind() != Kind::Commit,
         })
     }
 
+    /// Moves to the position after `moves` steps, but not beyond the frontier.
     fn seek_step(&mut self, moves: u64) {
         if moves >= self.frontier().moves {
             self.rewound_state = None;
         } else if moves != self.position().moves {
-            let mut here = self.current.snapshot_before(moves);
-            here.advance_to_step(moves);
-            self.rewound_state = Some(here);
+            let mut state = self.current.snapshot_before(moves);
+            state.advance_to_step(moves);
+            self.rewound_state = Some(state);
         }
         self.clock = self.position().at;
-        self.regenerate_records();
     }
 
-    fn seek_time(&mut self, at: Instant) -> bool {
-        let (from, clock) = (self.position().moves, self.clock);
-        if at < self.frontier().at {
-            let mut here = self.current.restore_snapshot(|snapshot| snapshot.position().at <= at);
-            let mut sink = TraceSink::new(TraceLevel::Everything);
-            while here.step(at, &mut sink) {}
-            self.rewound_state = Some(here);
-            self.clock = at;
-        } else {
+    /// Moves to the time `at`, but not beyond the frontier.
+    fn seek_time(&mut self, at: Instant) {
+        if at >= self.frontier().at {
             self.rewound_state = None;
             self.clock = self.frontier().at;
+            return;
         }
-        self.regenerate_records();
-        self.position().moves != from || self.clock != clock
+
+        let mut state = self.current.restore_snapshot(|snapshot| snapshot.position().at <= at);
+        let mut sink = TraceSink::new(TraceLevel::Everything);
+        while state.step(at, &mut sink) {}
+        self.rewound_state = Some(state);
+        self.clock = at;
     }
 
-    fn seek_record(&mut self, id: EventId) -> bool {
-        let mut here = self.current.restore_snapshot(|s| s.driver.world().next_record() <= id);
+    /// Finds the step that produced a trace record, by replaying from an earlier snapshot. Returns
+    /// the frontier's step if the record has not been produced yet.
+    fn step_of_record(&self, id: EventId) -> u64 {
+        let last_step = self.frontier().moves;
+        let mut replay = self.current.restore_snapshot(|snapshot| snapshot.next_record() <= id);
         let mut sink = TraceSink::new(TraceLevel::Nothing);
-        let last = self.frontier().moves;
-        while here.position().moves < last
-            && here.driver.world().next_record() <= id
-            && here.driver.step(Instant(u64::MAX), &mut sink)
-        {}
-        self.seek(Seek::Moves(here.position().moves))
+        while replay.position().moves < last_step && replay.next_record() <= id {
+            if !replay.driver.step(Instant(u64::MAX), &mut sink) {
+                break;
+            }
+        }
+        replay.position().moves
     }
 
     /// Replays the steps leading up to the current position, if their trace records have been
     /// evicted from memory.
     fn regenerate_records(&mut self) {
         self.regenerated.clear();
-        let position = self.position().moves;
-        let next = self.current_snapshot().driver.world().next_record();
-        if next > self.current.trace.first() || next == EventId(0) {
+        let next = self.next_record();
+        let are_evicted = next != EventId(0) && next <= self.current.history.trace.first();
+        if !are_evicted {
             return;
         }
-        let mut here =
-            self.current.restore_snapshot(|s| s.position().moves + REPLAY_STEPS_MIN <= position);
+
+        let moves = self.position().moves;
+        let mut replay = self
+            .current
+            .restore_snapshot(|snapshot| snapshot.position().moves + REPLAY_STEPS_MIN <= moves);
         let mut sink = TraceSink::new(TraceLevel::Everything);
-        while here.position().moves < position && here.driver.step(Instant(u64::MAX), &mut sink) {}
+        while replay.position().moves < moves {
+            if !replay.driver.step(Instant(u64::MAX), &mut sink) {
+                break;
+            }
+        }
         self.regenerated = sink.records;
     }
 
     /// Applies a user command at the current time. If the session has been rewound, this starts a
     /// new branch and keeps the old one. Returns the fault's id if the command injects one.
     pub fn apply(&mut self, command: RunCommand) -> Option<FaultId> {
-        if self.rewound_state.is_some() {
+        if self.in_past() {
             self.branch_here();
         }
+
         // Schedule the command one microsecond from now. Commands are applied before simulator
         // events with the same time, so a replay would otherwise apply it before events that have
         // already happened.
         let at = self.clock + Span(1);
-        while self.step_until(self.clock, &mut TraceSink::new(TraceLevel::Everything)) {}
-        let (input, fault) = self
-            .sentence_input(&command, at)
-            .unwrap_or_else(|| self.command_to_input(&command, at));
-        self.commands.push((at, command));
-        let mut frontier = (*self.current.frontier).clone();
-        let applied = frontier.driver.applied();
-        let mut pending = frontier.driver.scheduled_inputs()[applied..].to_vec();
-        pending.insert(0, TimedInput { at, input });
-        frontier.driver.plan(pending);
-        self.current.frontier = Arc::new(frontier);
         let mut sink = TraceSink::new(TraceLevel::Everything);
+        while self.step_until(self.clock, &mut sink) {}
+
+        let CommandInput { input, fault } = self.command_to_input(&command, at);
+        self.commands.push((at, command));
+        self.current.schedule(TimedInput { at, input });
+
         while self.step_until(at, &mut sink) {}
         self.clock = at;
         fault
     }
 
-    fn command_to_input(&mut self, command: &RunCommand, at: Instant) -> (Input, Option<FaultId>) {
+    /// Translates a command for the simulator, and registers the fault that it injects, if any.
+    fn command_to_input(&mut self, command: &RunCommand, at: Instant) -> CommandInput {
+        if let Some(sentence) = self.valid_sentence(command) {
+            return self.sentence_to_input(sentence, at);
+        }
         match command {
             RunCommand::Inject { fault, heal_after } => {
-                let id = FaultId(self.faults.len() as u32 + 1);
                 let plan = build_simulation::plan(&self.scenario, fault, *heal_after);
-                let entry = Fault { id, spec: fault.clone(), origin: Origin::Hand, at };
-                self.faults.insert(id, entry);
-                (Input::Inject(id, plan), Some(id))
+                let id = self.register_user_fault(fault.clone(), at);
+                CommandInput { input: Input::Inject(id, plan), fault: Some(id) }
             }
-            RunCommand::Heal(id) => (Input::Heal(*id), None),
+            RunCommand::Heal(id) => CommandInput { input: Input::Heal(*id), fault: None },
             RunCommand::Set { switch, on } => {
-                (Input::Set { switch: intern_switch_name(self, switch), on: *on }, None)
+                let switch = intern_switch_name(self, switch);
+                CommandInput { input: Input::Set { switch, on: *on }, fault: None }
             }
         }
     }
 
+    fn register_user_fault(&mut self, spec: FaultSpec, at: Instant) -> FaultId {
+        let id = FaultId(self.faults.len() as u32 + 1);
+        self.faults.insert(id, Fault { id, spec, origin: Origin::Hand, at });
+        id
+    }
+
+    /// Starts a new branch at the rewound position, without the user's later commands. The current
+    /// branch becomes inactive.
     fn branch_here(&mut self) {
-        let Some(mut here) = self.rewound_state.take() else { return };
-        let position = here.position();
-        let commands = self.commands.clone();
-        let kept: Vec<_> = commands.iter().filter(|(at, _)| *at <= position.at).cloned().collect();
-        let faults = self.faults.clone();
-        self.faults.retain(|_, fault| fault.origin != Origin::Hand || fault.at <= position.at);
-        let applied = here.driver.applied();
-        let planned_applied = here.driver.scheduled_inputs()[..applied].to_vec();
-        let pending = self.plan.iter().filter(|placed| !planned_applied.contains(placed));
-        here.driver.plan(pending.cloned().collect::<Vec<_>>());
+        let Some(mut fork) = self.rewound_state.take() else { return };
+        let forked_at = fork.position().at;
+
+        // Only the inputs that were scheduled in advance stay pending.
+        let applied = &fork.driver.scheduled_inputs()[..fork.driver.applied()];
+        let pending: Vec<_> =
+            self.plan.iter().filter(|input| !applied.contains(input)).cloned().collect();
+        fork.driver.plan(pending);
+
         self.branches_made += 1;
-        let name = format!("branch {}", self.branches_made);
-        let branch = self.current.branch(name, here);
-        let old = std::mem::replace(&mut self.current, branch);
-        self.inactive_branches.push(InactiveBranch { timeline: old, faults, commands });
-        self.commands = kept;
+        let new_branch = self.current.branch(format!("branch {}", self.branches_made), fork);
+        let old_branch = InactiveBranch {
+            timeline: std::mem::replace(&mut self.current, new_branch),
+            faults: self.faults.clone(),
+            commands: self.commands.clone(),
+        };
+        self.inactive_branches.push(old_branch);
+
+        self.faults.retain(|_, fault| fault.origin != Origin::Hand || fault.at <= forked_at);
+        self.commands.retain(|(at, _)| *at <= forked_at);
     }
 
     /// Lists the inactive branches, each with its name, the position where it forked, and its
     /// furthest simulated position.
     pub fn branches(&self) -> Vec<(String, Option<Position>, Position)> {
-        let others = self.inactive_branches.iter().map(|left| &left.timeline);
-        others.map(|t| (t.name.clone(), t.forked_at, t.frontier.position())).collect()
+        self.inactive_branches
+            .iter()
+            .map(|branch| &branch.timeline)
+            .map(|timeline| {
+                (timeline.name.clone(), timeline.forked_at, timeline.frontier.position())
+            })
+            .collect()
     }
 
     /// Returns the name of the current branch.
@@ -496,17 +552,35 @@ impl Session {
         if place >= self.inactive_branches.len() {
             return;
         }
+
         let next = self.inactive_branches.remove(place);
-        let left = InactiveBranch {
+        let previous = InactiveBranch {
             timeline: std::mem::replace(&mut self.current, next.timeline),
             faults: std::mem::replace(&mut self.faults, next.faults),
             commands: std::mem::replace(&mut self.commands, next.commands),
         };
-        self.inactive_branches.push(left);
+        self.inactive_branches.push(previous);
+
         self.rewound_state = None;
         self.regenerated.clear();
         self.clock = self.frontier().at;
     }
+}
+
+/// Collects the faults that a scenario schedules, and those that the lines of its script inject.
+fn scenario_faults(scenario: &Scenario) -> BTreeMap<FaultId, Fault> {
+    let mut faults = BTreeMap::new();
+    for (planned, id) in scenario.faults.iter().zip(scenario.fault_ids()) {
+        let origin = Origin::Scenario(planned.id.clone());
+        let spec = planned.fault.clone();
+        faults.insert(id, Fault { id, spec, origin, at: Instant(planned.at.0) });
+    }
+    for (at, cue, spec) in scenario.cues() {
+        let Some(spec) = spec else { continue };
+        let origin = Origin::Scenario(format!("line-{}", cue.line + 1));
+        faults.insert(cue.fault, Fault { id: cue.fault, spec, origin, at });
+    }
+    faults
 }
 
 /// Looks up a switch (a runtime feature toggle) by name, and returns that name as a `&'static str`,
@@ -516,11 +590,11 @@ fn intern_switch_name(session: &Session, name: &str) -> &'static str {
         return CAPACITY_LIMIT;
     }
     let switches = session.scene().switches;
-    let found = switches.into_iter().find(|(switch, _)| *switch == name);
-    if found.is_none() {
+    let Some((switch, _)) = switches.into_iter().find(|(switch, _)| *switch == name) else {
         log::warn!("this run has no switch `{name}`, so setting it has no effect");
-    }
-    found.map_or("", |(switch, _)| switch)
+        return "";
+    };
+    switch
 }
 
 #[cfg(test)]

@@ -26,6 +26,12 @@ pub(crate) enum Outage {
     Recovering,
 }
 
+/// A node's crash, pause, restart or resumption.
+struct StateChange {
+    state: ProcessState,
+    at: Instant,
+}
+
 /// Returns the current outage of a node, if it has one.
 pub(crate) fn current_outage(session: &Session, node: Address) -> Option<Outage> {
     outage_at(session, node, session.clock())
@@ -46,70 +52,80 @@ pub(crate) fn was_plain_outage(
     instant: Instant,
 ) -> bool {
     let (Subject::Pair(node, _) | Subject::Node(node)) = subject else { return false };
-    [gray_failure::KIND.property, false_alarm::KIND.property].contains(&property)
-        && outage_at(session, node, instant).is_some()
-        || property == gray_failure::KIND.property && is_bystander(session, node)
+    if property == gray_failure::KIND.property {
+        outage_at(session, node, instant).is_some() || is_bystander(session, node)
+    } else if property == false_alarm::KIND.property {
+        outage_at(session, node, instant).is_some()
+    } else {
+        false
+    }
 }
 
 /// Returns whether a node is a service instance that no fault has targeted. Failed requests at such
 /// an instance come from a failing dependency or from overload, so they are not reported as a gray
 /// failure.
 pub(crate) fn is_bystander(session: &Session, node: Address) -> bool {
-    let is_target = |fault| session.targets_of(fault).is_some_and(|nodes| nodes.contains(&node));
-    session.scenario().services().is_some() && !session.faults().iter().any(|it| is_target(it.0.id))
+    let is_service_graph = session.scenario().services().is_some();
+    is_service_graph
+        && !session.faults().iter().any(|(fault, _)| is_target(session, fault.id, node))
+}
+
+fn is_target(session: &Session, fault: FaultId, node: Address) -> bool {
+    session.targets_of(fault).is_some_and(|targets| targets.contains(&node))
 }
 
 fn outage_at(session: &Session, node: Address, instant: Instant) -> Option<Outage> {
     let is_recent = |end: Instant| instant.since(end) <= RECOVERY_PERIOD;
     let mut is_recovering = match last_state_change(session, node, instant) {
-        Some((ProcessState::Down, _)) => return Some(Outage::Crashed),
-        Some((ProcessState::Paused, _)) => return Some(Outage::Paused),
-        Some((ProcessState::Up, since)) => is_recent(since),
+        Some(change) => match change.state {
+            ProcessState::Down => return Some(Outage::Crashed),
+            ProcessState::Paused => return Some(Outage::Paused),
+            ProcessState::Up => is_recent(change.at),
+        },
         None => false,
     };
+
     let mut has_other_fault = false;
-    let faults = session.faults();
-    let affecting = faults.iter().filter(|(fault, _)| {
-        fault.at <= instant
-            && session.targets_of(fault.id).is_some_and(|nodes| nodes.contains(&node))
-    });
-    for (fault, _) in affecting {
-        match (healed_at(session, fault.id).filter(|at| *at <= instant), &fault.spec) {
-            (None, spec) if is_partition(spec) => return Some(Outage::Partitioned),
-            (None, spec) => has_other_fault |= !ends_on_restart(spec),
-            (Some(end), spec) => is_recovering |= is_partition(spec) && is_recent(end),
+    for (fault, _) in session.faults() {
+        if fault.at > instant || !is_target(session, fault.id, node) {
+            continue;
+        }
+        match healed_at(session, fault.id) {
+            Some(end) if end <= instant => {
+                is_recovering |= is_partition(&fault.spec) && is_recent(end);
+            }
+            _ if is_partition(&fault.spec) => return Some(Outage::Partitioned),
+            _ => has_other_fault |= !ends_on_restart(&fault.spec),
         }
     }
     (is_recovering && !has_other_fault).then_some(Outage::Recovering)
 }
 
 /// Returns the last crash, pause, restart or resumption of a node up to an instant.
-fn last_state_change(
-    session: &Session,
-    node: Address,
-    instant: Instant,
-) -> Option<(ProcessState, Instant)> {
+fn last_state_change(session: &Session, node: Address, instant: Instant) -> Option<StateChange> {
     let member = session.panel().truth().member(node)?;
     if member.changed == EventId::default() {
         return None;
     }
-    let changed = time_of(session, member.changed);
-    if changed <= instant {
-        return Some((member.life, changed));
+    let changed_at = time_of(session, member.changed);
+    if changed_at <= instant {
+        return Some(StateChange { state: member.life, at: changed_at });
     }
+
     let mut earlier = session.milestones().rev().skip_while(|milestone| milestone.at > instant);
     earlier.find_map(|milestone| match milestone.what {
-        MilestoneEvent::Life(who, process_state) if who == node => {
-            Some((process_state, milestone.at))
+        MilestoneEvent::Life(address, state) if address == node => {
+            Some(StateChange { state, at: milestone.at })
         }
         _ => None,
     })
 }
 
 fn healed_at(session: &Session, fault: FaultId) -> Option<Instant> {
-    let healed =
-        session.fates().find(|(_, id, stage)| *id == fault && *stage == FaultStatus::Healed);
-    healed.map(|(record, ..)| time_of(session, record))
+    let healing = session
+        .status_changes()
+        .find(|change| change.fault == fault && change.status == FaultStatus::Healed)?;
+    Some(time_of(session, healing.record))
 }
 
 /// Returns the time of a trace record, or time zero if the record is no longer in memory.

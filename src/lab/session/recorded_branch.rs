@@ -24,8 +24,11 @@ use crate::lab::service_levels::Recorder;
 use crate::lab::simulation_driver::{Driver, Position};
 use crate::oracles::{OracleSet, Signal, Subject};
 use crate::protocols::facts::Facts;
-use crate::sim::names::{Name, Notes, Register};
-use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record, TraceLevel, TraceSink};
+use crate::sim::names::{Cargo, Name, Notes, Register};
+use crate::sim::{
+    Address, EventId, EventKind, FaultId, Instant, Reaction, Record, TimedInput, TraceLevel,
+    TraceSink,
+};
 
 /// Base number of steps between snapshots. It is scaled up for large clusters, whose snapshots are
 /// larger.
@@ -67,29 +70,13 @@ pub(crate) struct Snapshot {
     reads: Option<ReadChecker>,
 }
 
-/// The history of one branch of a run, up to the furthest point simulated.
+/// One branch of a run, up to the furthest point simulated.
 #[derive(Clone, Debug)]
 pub(crate) struct Timeline {
     pub name: String,
     /// The position at which this branch forked from its parent, or `None` for the main branch.
     pub forked_at: Option<Position>,
-    pub trace: TraceBuffer,
-    /// What the messages in `trace` carried, by the record of their sending.
-    pub carried: ByRecord<Name>,
-    pub cargo: ByRecord<crate::sim::names::Cargo>,
-    /// What their receivers did, by the record of their arrival.
-    pub reactions: ByRecord<crate::sim::Reaction>,
-    pub signals: Vector<Signal>,
-    pub milestones: Vector<Milestone>,
-    pub requests: RequestLog,
-    pub faults: FaultLog,
-    /// Records requests for computing success rates and latencies. `None` unless the scenario is a
-    /// service graph.
-    pub service_levels: Option<Recorder>,
-    /// Each fault injection and heal: its trace record, the fault, and the fault's new status.
-    pub status_changes: Vector<(EventId, FaultId, FaultStatus)>,
-    /// For each fault, the record at which it first took effect and the nodes that it affected.
-    pub fault_targets: BTreeMap<FaultId, (EventId, Vec<Address>)>,
+    pub history: History,
     pub snapshots: BTreeMap<u64, Arc<Snapshot>>,
     /// The state at the furthest position simulated so far.
     pub frontier: Arc<Snapshot>,
@@ -101,13 +88,75 @@ pub(crate) struct Timeline {
     older_snapshots_max: usize,
 }
 
+/// What has happened in one branch of a run. Unlike a `Snapshot`, it is stored once per branch.
+#[derive(Clone, Debug)]
+pub(crate) struct History {
+    pub trace: TraceBuffer,
+    /// What the messages in `trace` carried, by the record of their sending.
+    pub carried: ByRecord<Name>,
+    pub cargo: ByRecord<Cargo>,
+    /// What their receivers did, by the record of their arrival.
+    pub reactions: ByRecord<Reaction>,
+    pub signals: Vector<Signal>,
+    pub milestones: Vector<Milestone>,
+    pub requests: RequestLog,
+    pub faults: FaultLog,
+    /// Records requests for computing success rates and latencies. `None` unless the scenario is a
+    /// service graph.
+    pub service_levels: Option<Recorder>,
+    pub status_changes: Vector<StatusChange>,
+    pub fault_targets: BTreeMap<FaultId, FirstTargets>,
+}
+
+/// The injection or healing of a fault.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StatusChange {
+    pub record: EventId,
+    pub fault: FaultId,
+    /// The fault's new status.
+    pub status: FaultStatus,
+}
+
+/// The record at which a fault first took effect, and the nodes that it affected.
+#[derive(Clone, Debug)]
+pub(crate) struct FirstTargets {
+    pub record: EventId,
+    pub nodes: Vec<Address>,
+}
+
 impl Snapshot {
+    fn new(
+        driver: Driver,
+        oracles: OracleSet,
+        scenario: &Scenario,
+        facts: &'static Facts,
+    ) -> Snapshot {
+        Snapshot {
+            driver,
+            oracles,
+            activations: Activations::default(),
+            conflicts: Conflicts::default(),
+            doubts: Doubts::default(),
+            facts,
+            milestone_dedup: MilestoneDedup::default(),
+            backlogs: Backlogs::default(),
+            silent_stalls: SilentStalls::default(),
+            meter: Meter::new(scenario),
+            reads: ReadChecker::new(scenario),
+        }
+    }
+
+    /// Estimates the memory use, as the peak number of scheduled events.
     fn size(&self) -> usize {
         self.driver.world().pending_peak()
     }
 
     pub fn position(&self) -> Position {
         self.driver.position()
+    }
+
+    pub fn next_record(&self) -> EventId {
+        self.driver.world().next_record()
     }
 
     /// Feeds a trace record to the oracles and the other observers. Returns a milestone if the
@@ -125,6 +174,7 @@ impl Snapshot {
         }
         self.silent_stalls.observe(&self.oracles, record.at);
         self.oracles.observe(record, signals);
+
         let moves = self.position().moves;
         Milestone::of_record(record, moves, self.oracles.truth(), &mut self.milestone_dedup)
     }
@@ -144,7 +194,11 @@ impl Snapshot {
     /// Advances until `moves` steps have been taken since the start of the run.
     pub fn advance_to_step(&mut self, moves: u64) {
         let mut sink = TraceSink::new(TraceLevel::Everything);
-        while self.position().moves < moves && self.step(Instant(u64::MAX), &mut sink) {}
+        while self.position().moves < moves {
+            if !self.step(Instant(u64::MAX), &mut sink) {
+                break;
+            }
+        }
     }
 
     fn step_driver(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
@@ -170,24 +224,113 @@ impl Timeline {
         sink: &mut TraceSink,
     ) -> Timeline {
         let nodes = usize::from(oracles.truth().nodes()).max(1);
-        let recent_interval =
-            SNAPSHOT_INTERVAL * nodes.div_ceil(INTERVAL_SCALE_NODES).next_power_of_two() as u64;
-        let start = Snapshot {
-            driver,
-            oracles,
-            activations: Activations::default(),
-            conflicts: Conflicts::default(),
-            doubts: Doubts::default(),
-            facts,
-            milestone_dedup: MilestoneDedup::default(),
-            backlogs: Backlogs::default(),
-            silent_stalls: SilentStalls::default(),
-            meter: Meter::new(scenario),
-            reads: ReadChecker::new(scenario),
-        };
-        let mut timeline = Timeline {
+        let interval_scale = nodes.div_ceil(INTERVAL_SCALE_NODES).next_power_of_two() as u64;
+        let interval = SNAPSHOT_INTERVAL * interval_scale;
+        let older_snapshots_max =
+            (NODE_PAIRS_MAX / (nodes * nodes)).clamp(SNAPSHOTS_MIN, SNAPSHOTS_MAX);
+
+        let mut start = Snapshot::new(driver, oracles, scenario, facts);
+        let mut history = History::new(scenario, facts);
+        history.log_step(&mut start, sink);
+        let start = Arc::new(start);
+
+        Timeline {
             name: "main".to_owned(),
             forked_at: None,
+            history,
+            snapshots: BTreeMap::from([(0, start.clone())]),
+            frontier: start,
+            recent_interval: interval,
+            older_interval: interval,
+            older_snapshots_max,
+        }
+    }
+
+    /// Extends the branch by one simulation step, if one is due by `until`. Returns whether it did.
+    pub fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
+        invariant!(sink.keep == TraceLevel::Everything);
+        let frontier = Arc::make_mut(&mut self.frontier);
+        let stepped = frontier.step_driver(until, sink);
+        // The world can emit a record without taking a step, and the trace must not lose it.
+        self.history.log_step(frontier, sink);
+
+        let moves = frontier.position().moves;
+        let is_snapshot_due = stepped && moves.is_multiple_of(self.recent_interval);
+        if is_snapshot_due && frontier.size() <= PENDING_MAX / 4 {
+            self.snapshots.insert(moves, Arc::new(frontier.clone()));
+            self.thin_older_snapshots(moves);
+            self.limit_snapshot_memory();
+        }
+        stepped
+    }
+
+    /// Schedules an input, ahead of any pending input with the same time.
+    pub fn schedule(&mut self, input: TimedInput) {
+        let mut frontier = (*self.frontier).clone();
+        let applied = frontier.driver.applied();
+        let mut pending = frontier.driver.scheduled_inputs()[applied..].to_vec();
+        pending.insert(0, input);
+        frontier.driver.plan(pending);
+        self.frontier = Arc::new(frontier);
+    }
+
+    /// Keeps the recent snapshots, and one older snapshot per `older_interval`. Doubles that
+    /// interval if there are too many.
+    fn thin_older_snapshots(&mut self, latest_step: u64) {
+        if self.snapshots.len() > self.older_snapshots_max + RECENT_SNAPSHOTS as usize {
+            self.older_interval *= 2;
+        }
+        let recent_after = latest_step.saturating_sub(RECENT_SNAPSHOTS * self.recent_interval);
+        self.snapshots
+            .retain(|step, _| *step > recent_after || step.is_multiple_of(self.older_interval));
+    }
+
+    /// While the snapshots use too much memory, drops the one whose removal leaves the smallest gap
+    /// between the remaining snapshots.
+    fn limit_snapshot_memory(&mut self) {
+        while self.snapshots.values().map(|snapshot| snapshot.size()).sum::<usize>() > PENDING_MAX {
+            let steps: Vec<u64> = self.snapshots.keys().copied().collect();
+            let closest = steps.windows(3).min_by_key(|neighbours| neighbours[2] - neighbours[0]);
+            let Some([_, middle, _]) = closest else { break };
+            self.snapshots.remove(middle);
+        }
+    }
+
+    /// Creates a new branch of the run. It has the same history as this branch up to the snapshot
+    /// `fork`.
+    pub fn branch(&self, name: String, fork: Snapshot) -> Timeline {
+        let position = fork.position();
+        let mut branch = self.clone();
+        branch.name = name;
+        branch.forked_at = Some(position);
+        branch.history.truncate(fork.next_record());
+        branch.snapshots.retain(|step, _| *step <= position.moves);
+        branch.frontier = Arc::new(fork);
+        branch
+    }
+
+    /// Returns a copy of the newest snapshot that satisfies `fits`. This branch's later inputs
+    /// (such as faults) are scheduled in the copy, so simulating from it reproduces the branch.
+    pub fn restore_snapshot(&self, fits: impl Fn(&Snapshot) -> bool) -> Snapshot {
+        let mut newest_first = std::iter::once(&self.frontier).chain(self.snapshots.values().rev());
+        let found = newest_first.find(|snapshot| fits(snapshot)).unwrap_or(&self.snapshots[&0]);
+        let mut restored = Snapshot::clone(found);
+
+        let applied = restored.driver.applied();
+        let pending = self.frontier.driver.scheduled_inputs()[applied..].to_vec();
+        restored.driver.plan(pending);
+        restored
+    }
+
+    /// Returns a copy of the newest snapshot at or before the position `moves`.
+    pub fn snapshot_before(&self, moves: u64) -> Snapshot {
+        self.restore_snapshot(|snapshot| snapshot.position().moves <= moves)
+    }
+}
+
+impl History {
+    fn new(scenario: &Scenario, facts: &'static Facts) -> History {
+        History {
             trace: TraceBuffer::default(),
             carried: ByRecord::default(),
             cargo: ByRecord::default(),
@@ -199,163 +342,120 @@ impl Timeline {
             service_levels: Recorder::new(scenario),
             status_changes: Vector::new(),
             fault_targets: BTreeMap::new(),
-            snapshots: BTreeMap::new(),
-            frontier: Arc::new(start),
-            recent_interval,
-            older_interval: recent_interval,
-            older_snapshots_max: (NODE_PAIRS_MAX / (nodes * nodes))
-                .clamp(SNAPSHOTS_MIN, SNAPSHOTS_MAX),
-        };
-        timeline.record_step(sink, |_, _| true);
-        timeline.snapshots.insert(0, timeline.frontier.clone());
-        timeline
-    }
-
-    /// Extends the branch by one simulation step, if one is due by `until`. Returns whether it did.
-    pub fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
-        invariant!(sink.keep == TraceLevel::Everything);
-        let stepped = self.record_step(sink, |here, sink| here.step_driver(until, sink));
-        let moves = self.frontier.position().moves;
-        if stepped
-            && moves.is_multiple_of(self.recent_interval)
-            && self.frontier.size() <= PENDING_MAX / 4
-        {
-            self.snapshots.insert(moves, Arc::new((*self.frontier).clone()));
-            self.thin_snapshots(moves);
-        }
-        stepped
-    }
-
-    fn thin_snapshots(&mut self, moves: u64) {
-        if self.snapshots.len() > self.older_snapshots_max + RECENT_SNAPSHOTS as usize {
-            self.older_interval *= 2;
-        }
-        let (spacing, newest) =
-            (self.older_interval, moves.saturating_sub(RECENT_SNAPSHOTS * self.recent_interval));
-        self.snapshots.retain(|moves, _| *moves > newest || moves.is_multiple_of(spacing));
-        while self.snapshots.values().map(|snapshot| snapshot.size()).sum::<usize>() > PENDING_MAX {
-            // The snapshots use too much memory. Drop the one whose removal leaves the smallest gap
-            // between the remaining snapshots.
-            let kept: Vec<u64> = self.snapshots.keys().copied().collect();
-            let Some(closest) = kept.windows(3).min_by_key(|three| three[2] - three[0]) else {
-                break;
-            };
-            self.snapshots.remove(&closest[1]);
         }
     }
 
-    /// Extends this branch of the run by one simulation step, which the `play` callback performs.
-    /// Then updates the oracles, milestones and fault statuses from the new trace records. Returns
-    /// whether a step was taken.
-    fn record_step(
-        &mut self,
-        sink: &mut TraceSink,
-        play: impl FnOnce(&mut Snapshot, &mut TraceSink) -> bool,
-    ) -> bool {
-        let here = Arc::make_mut(&mut self.frontier);
-        // The world can emit a record without taking a step, and the trace must not lose it.
-        let stepped = play(here, sink);
-        let notes = here.take_notes();
-        self.carried.extend(notes.sent, self.trace.first());
-        self.reactions.extend(notes.reactions, self.trace.first());
-        self.cargo.extend(notes.cargo, self.trace.first());
-        let moves = here.position().moves;
+    /// Takes the records of the latest step from `sink`, passes them to the oracles of `frontier`,
+    /// and logs them with all that follows from them.
+    fn log_step(&mut self, frontier: &mut Snapshot, sink: &mut TraceSink) {
+        let notes = frontier.take_notes();
+        let oldest = self.trace.first();
+        self.carried.extend(notes.sent, oldest);
+        self.reactions.extend(notes.reactions, oldest);
+        self.cargo.extend(notes.cargo, oldest);
+
+        let moves = frontier.position().moves;
         let mut signals = Vec::new();
         for record in sink.records.drain(..) {
-            let milestone = here.observe(&record, &mut signals);
-            self.faults.observe(&record, &here.activations.first);
-            if let Some(MilestoneEvent::Leads { who, .. }) = milestone.as_ref().map(|it| &it.what) {
-                self.faults.observe_leader(&record, *who);
+            let milestone = frontier.observe(&record, &mut signals);
+            self.faults.observe(&record, &frontier.activations.first);
+            if let Some(milestone) = milestone {
+                self.log_milestone(milestone, &record);
             }
-            self.milestones.extend(milestone);
-            let truth = here.oracles.truth();
+            let truth = frontier.oracles.truth();
             self.milestones.extend(Milestone::of_gray_failures(&record, moves, truth));
-            if let Some(request) =
-                truth.history().just_completed().filter(|r| r.ended == Some(record.id))
-            {
-                let read = here.reads.as_ref().and_then(|reads| reads.judge(request));
-                self.requests.push(request, &record, read);
-            }
-            self.requests.observe_attempt(&record);
-            self.service_levels.iter_mut().for_each(|recorder| recorder.observe(&record));
-            match &record.what {
-                EventKind::Injected(fault) => {
-                    self.status_changes.push_back((record.id, *fault, FaultStatus::Dormant));
-                }
-                EventKind::Healed(fault) => {
-                    self.status_changes.push_back((record.id, *fault, FaultStatus::Healed));
-                }
-                EventKind::Pulled { fault, lever: primitive }
-                    if !self.fault_targets.contains_key(fault) =>
-                {
-                    let held = primitive.held().map(|held| (record.id, held.to_vec()));
-                    self.fault_targets.extend(held.map(|held| (*fault, held)));
-                }
-                _ => {}
-            }
+            self.log_requests(&record, frontier);
+            self.log_fault_event(&record);
             self.trace.push(record);
+
             for signal in signals.drain(..) {
-                // Protect the trace records that a finding cites as evidence from eviction. Skip
-                // findings about a single request: there are many, and each can be described
-                // without its evidence.
-                let kept = signal.raised().filter(|f| !matches!(f.subject, Subject::Call(..)));
-                for id in kept.into_iter().flat_map(|finding| &finding.evidence) {
-                    self.trace.keep_as_evidence(*id);
-                }
-                self.milestones.extend(Milestone::of_signal(
-                    &signal,
-                    moves,
-                    &mut here.milestone_dedup,
-                ));
-                self.signals.push_back(signal);
+                self.log_signal(signal, moves, &mut frontier.milestone_dedup);
             }
         }
-        stepped
     }
 
-    /// Creates a new branch of the run. It has the same history as this branch up to the snapshot
-    /// `here`.
-    pub fn branch(&self, name: String, here: Snapshot) -> Timeline {
-        let position = here.position();
-        let next = here.driver.world().next_record();
-        let mut branch = self.clone();
-        branch.name = name;
-        branch.forked_at = Some(position);
-        branch.trace.truncate(next);
-        branch.carried.truncate(next);
-        branch.cargo.truncate(next);
-        branch.reactions.truncate(next);
-        branch.requests.truncate(next);
-        branch.faults.truncate(next);
-        branch.service_levels.iter_mut().for_each(|recorder| recorder.truncate(next));
-        let signals = self.signals.iter().take_while(|signal| signal.event() < next).count();
-        branch.signals.truncate(signals);
-        let milestones = self.milestones.iter().take_while(|m| m.record < next).count();
-        branch.milestones.truncate(milestones);
-        let fates = self.status_changes.iter().take_while(|(record, ..)| *record < next).count();
-        branch.status_changes.truncate(fates);
-        branch.fault_targets.retain(|_, (record, _)| *record < next);
-        branch.snapshots.retain(|moves, _| *moves <= position.moves);
-        branch.frontier = Arc::new(here);
-        branch
+    fn log_milestone(&mut self, milestone: Milestone, record: &Record) {
+        if let MilestoneEvent::Leads { who: leader, .. } = milestone.what {
+            self.faults.observe_leader(record, leader);
+        }
+        self.milestones.push_back(milestone);
     }
 
-    /// Returns a copy of the newest snapshot that satisfies `fits`. This branch's later inputs
-    /// (such as faults) are scheduled in the copy, so simulating from it reproduces the branch.
-    pub fn restore_snapshot(&self, fits: impl Fn(&Snapshot) -> bool) -> Snapshot {
-        let newest_first = self.snapshots.values().rev();
-        let found = std::iter::once(&self.frontier).chain(newest_first).find(|s| fits(s));
-        let mut here = (**found.unwrap_or(&self.snapshots[&0])).clone();
-        let applied = here.driver.applied();
-        let pending = self.frontier.driver.scheduled_inputs()[applied..].to_vec();
-        here.driver.plan(pending);
-        here
+    /// Logs what a record says about client requests. `frontier` must already have observed it.
+    fn log_requests(&mut self, record: &Record, frontier: &Snapshot) {
+        if let Some(request) = frontier.oracles.truth().history().just_completed()
+            && request.ended == Some(record.id)
+        {
+            let bad_read = frontier.reads.as_ref().and_then(|checker| checker.judge(request));
+            self.requests.push(request, record, bad_read);
+        }
+        self.requests.observe_attempt(record);
+        if let Some(recorder) = &mut self.service_levels {
+            recorder.observe(record);
+        }
     }
 
-    /// Returns a copy of the newest snapshot at or before the position `moves`.
-    pub fn snapshot_before(&self, moves: u64) -> Snapshot {
-        self.restore_snapshot(|snapshot| snapshot.position().moves <= moves)
+    /// Logs a fault's injection, its first targets or its healing.
+    fn log_fault_event(&mut self, record: &Record) {
+        match record.what {
+            EventKind::Injected(fault) => {
+                let status = FaultStatus::Dormant;
+                self.status_changes.push_back(StatusChange { record: record.id, fault, status });
+            }
+            EventKind::Healed(fault) => {
+                let status = FaultStatus::Healed;
+                self.status_changes.push_back(StatusChange { record: record.id, fault, status });
+            }
+            EventKind::Pulled { fault, lever: ref primitive } => {
+                if !self.fault_targets.contains_key(&fault)
+                    && let Some(nodes) = primitive.held()
+                {
+                    let targets = FirstTargets { record: record.id, nodes: nodes.to_vec() };
+                    self.fault_targets.insert(fault, targets);
+                }
+            }
+            _ => {}
+        }
     }
+
+    fn log_signal(&mut self, signal: Signal, moves: u64, dedup: &mut MilestoneDedup) {
+        // Protect the trace records that a finding cites as evidence from eviction. Skip findings
+        // about a single request: there are many, and each can be described without its evidence.
+        if let Some(finding) = signal.raised()
+            && !matches!(finding.subject, Subject::Call(..))
+        {
+            for id in &finding.evidence {
+                self.trace.keep_as_evidence(*id);
+            }
+        }
+        if let Some(milestone) = Milestone::of_signal(&signal, moves, dedup) {
+            self.milestones.push_back(milestone);
+        }
+        self.signals.push_back(signal);
+    }
+
+    /// Removes everything from the trace record `next` onwards.
+    fn truncate(&mut self, next: EventId) {
+        self.trace.truncate(next);
+        self.carried.truncate(next);
+        self.cargo.truncate(next);
+        self.reactions.truncate(next);
+        self.requests.truncate(next);
+        self.faults.truncate(next);
+        if let Some(recorder) = &mut self.service_levels {
+            recorder.truncate(next);
+        }
+        keep_prefix(&mut self.signals, |signal| signal.event() < next);
+        keep_prefix(&mut self.milestones, |milestone| milestone.record < next);
+        keep_prefix(&mut self.status_changes, |change| change.record < next);
+        self.fault_targets.retain(|_, targets| targets.record < next);
+    }
+}
+
+/// Removes the first item that does not satisfy `keep`, and all later ones.
+fn keep_prefix<T: Clone>(items: &mut Vector<T>, keep: impl Fn(&T) -> bool) {
+    let length = items.iter().take_while(|item| keep(item)).count();
+    items.truncate(length);
 }
 
 #[cfg(test)]

@@ -32,8 +32,9 @@ impl TraceBuffer {
 
     /// Returns the id that the next record must have.
     pub fn next_id(&self) -> EventId {
-        let full = self.chunks.len().saturating_sub(1) * CHUNK_RECORDS;
-        EventId(self.first + (full + self.chunks.back().map_or(0, |c| c.len())) as u32)
+        let in_full_chunks = self.chunks.len().saturating_sub(1) * CHUNK_RECORDS;
+        let in_last_chunk = self.chunks.back().map_or(0, |chunk| chunk.len());
+        EventId(self.first + (in_full_chunks + in_last_chunk) as u32)
     }
 
     /// Appends a record, evicting the oldest chunk if the buffer is full.
@@ -52,8 +53,8 @@ impl TraceBuffer {
 
     /// Returns a record by id, if it is retained.
     pub fn get(&self, id: EventId) -> Option<&Record> {
-        let place = id.0.checked_sub(self.first)? as usize;
-        self.chunks.get(place / CHUNK_RECORDS)?.get(place % CHUNK_RECORDS)
+        let index = id.0.checked_sub(self.first)? as usize;
+        self.chunks.get(index / CHUNK_RECORDS)?.get(index % CHUNK_RECORDS)
     }
 
     /// Keeps a copy of a record that a finding cites as evidence, so that it stays available after
@@ -72,7 +73,9 @@ impl TraceBuffer {
 
     /// Removes the record `from` and all later ones.
     pub fn truncate(&mut self, from: EventId) {
-        self.evidence = self.evidence.split(&from).0;
+        let (earlier_evidence, _) = self.evidence.split(&from);
+        self.evidence = earlier_evidence;
+
         if from.0 < self.first {
             // All buffered records come after the record `from`, so remove them all. The next
             // record to be appended will have the id `from`.
@@ -80,13 +83,13 @@ impl TraceBuffer {
             self.first = from.0;
             return;
         }
-        let keep = (from.0 - self.first) as usize;
-        self.chunks.truncate(keep.div_ceil(CHUNK_RECORDS));
-        if !keep.is_multiple_of(CHUNK_RECORDS)
-            && self.chunks.len() * CHUNK_RECORDS > keep
-            && let Some(last) = self.chunks.back_mut()
-        {
-            Arc::make_mut(last).truncate(keep % CHUNK_RECORDS);
+
+        let length = (from.0 - self.first) as usize;
+        self.chunks.truncate(length.div_ceil(CHUNK_RECORDS));
+        let ends_within_last_chunk =
+            !length.is_multiple_of(CHUNK_RECORDS) && length < self.chunks.len() * CHUNK_RECORDS;
+        if ends_within_last_chunk && let Some(last) = self.chunks.back_mut() {
+            Arc::make_mut(last).truncate(length % CHUNK_RECORDS);
         }
     }
 }

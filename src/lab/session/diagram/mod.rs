@@ -11,12 +11,15 @@ pub(crate) use crate::protocols::common::diagram::{
     Body, Cell, Column, Curve, Diagram, Fact, FalseValue, Mark, NONE, POINTS, Storage, Table, Tone,
 };
 use crate::protocols::common::topic::Followed;
-use crate::sim::{Address, LogRow, NodeSnapshot, ProcessState, WorldSnapshot};
+use crate::sim::{Address, EventId, NodeSnapshot, ProcessState, WorldSnapshot};
 
 /// Number of log entries in the default diagram.
 const ENTRIES: u64 = 12;
 /// The largest cluster that gets the default diagram.
 const NODES_MAX: usize = 9;
+/// The most entries that are read from the end of one node's log, which may run far ahead of the
+/// entries shown.
+const ENTRIES_READ_MAX: u64 = ENTRIES * 32;
 
 impl Session {
     /// Returns the protocol's own diagram, if it has one. `subject` is the node of most interest.
@@ -35,7 +38,7 @@ impl Session {
         subject: Option<Address>,
         followed: &Followed,
     ) -> Option<Diagram> {
-        let diagram = self.with_moment(scene, (subject, Some(followed)), self.facts().diagram);
+        let diagram = self.with_moment(scene, subject, Some(followed), self.facts().diagram);
         diagram.map(Diagram::without_card_columns)
     }
 
@@ -45,13 +48,22 @@ impl Session {
         scene: &WorldSnapshot,
         subject: Option<Address>,
     ) -> Option<Diagram> {
-        // A library user may pass a scene of their own, which the nodes' state does not match.
-        (scene.nodes.len() == usize::from(self.scenario.nodes)).then_some(())?;
-        let mut diagram = self.with_moment(scene, (subject, None), self.facts().diagram)?;
+        if !self.has_same_node_count(scene) {
+            return None;
+        }
+        let mut diagram = self.with_moment(scene, subject, None, self.facts().diagram)?;
         if self.is_in_lesson() {
-            diagram.cards.iter_mut().for_each(|facts| facts.retain(|fact| !fact.is_coded));
+            for card in &mut diagram.cards {
+                card.retain(|fact| !fact.is_coded);
+            }
         }
         Some(diagram)
+    }
+
+    /// Returns whether `scene` has as many nodes as this run. A library user may pass a scene of
+    /// their own, which the nodes' state does not match.
+    fn has_same_node_count(&self, scene: &WorldSnapshot) -> bool {
+        scene.nodes.len() == usize::from(self.scenario.nodes)
     }
 
     /// Returns what each node itself believes and counts. `subject` is the node that has just acted.
@@ -60,13 +72,13 @@ impl Session {
         scene: &WorldSnapshot,
         subject: Option<Address>,
     ) -> Option<Diagram> {
-        let own = self.with_moment(scene, (subject, None), self.facts().own_state);
-        own.or_else(|| self.diagram_with_all_columns(scene, subject))
+        self.with_moment(scene, subject, None, self.facts().own_state)
+            .or_else(|| self.diagram_with_all_columns(scene, subject))
             .or_else(|| self.log_diagram(scene))
     }
 
     pub(crate) fn storage(&self, scene: &WorldSnapshot, node: Address) -> Option<Storage> {
-        self.with_moment(scene, (None, None), |moment| (self.facts().storage)(moment, node.node()?))
+        self.with_moment(scene, None, None, |moment| (self.facts().storage)(moment, node.node()?))
     }
 
     /// Returns the round that a node's messages carry, if `NodeStatus::epoch` is something else.
@@ -75,40 +87,51 @@ impl Session {
         scene: &WorldSnapshot,
         node: Address,
     ) -> Option<(&'static str, u64)> {
-        (scene.nodes.len() == usize::from(self.scenario.nodes)).then_some(())?;
-        self.with_moment(scene, (None, None), |moment| (self.facts().epoch)(moment, node.node()?))
+        if !self.has_same_node_count(scene) {
+            return None;
+        }
+        self.with_moment(scene, None, None, |moment| (self.facts().epoch)(moment, node.node()?))
     }
 
+    /// Calls `read` with the view of the run from which a protocol makes its diagrams.
     fn with_moment<T>(
         &self,
         scene: &WorldSnapshot,
-        (subject, followed): (Option<Address>, Option<&Followed>),
+        subject: Option<Address>,
+        followed: Option<&Followed>,
         read: impl FnOnce(&Moment<'_>) -> T,
     ) -> T {
-        let first_decision = self.panel().truth().logs().get(1);
-        let is_faulty = self.panel().truth().faults().next().is_some() && !self.is_in_lesson();
-        let splits = self
-            .panel()
-            .active_findings()
-            .filter(|it| is_faulty && it.property == AC1_PROPERTY.kind.property);
+        let truth = self.panel().truth();
+        let first_decision = truth.logs().get(1);
+        // A lesson's text describes the diagram as it was when the lesson was written.
+        let shows_damage = truth.faults().next().is_some() && !self.is_in_lesson();
+
         read(&Moment {
-            split: splits.min_by_key(|it| it.event).map_or(&[], |it| &it.evidence),
-            world: self.current_snapshot().driver.world(),
+            split: if shows_damage { self.atomicity_evidence() } else { &[] },
+            world: self.world(),
             now: scene.now,
             nodes: &scene.nodes,
-            is_byzantine: &|node| !self.panel().truth().knows(node),
-            is_healed: &|node| {
-                scene.nodes.iter().any(|it| it.address == node && it.faults.is_empty())
+            is_byzantine: &|address| !truth.knows(address),
+            is_healed: &|address| {
+                scene.nodes.iter().any(|node| node.address == address && node.faults.is_empty())
             },
             subject: subject.and_then(Address::node),
             followed,
             record: &|id| self.record(id),
             names: self.names(),
             is_in_lesson: self.is_in_lesson(),
-            // A lesson's text describes the diagram as it was when the lesson was written.
-            shows_corruption: is_faulty && self.has_bit_flips(),
-            first_chosen: first_decision.and_then(|it| self.chosen_value(it.event)),
+            shows_corruption: shows_damage && self.has_bit_flips(),
+            first_chosen: first_decision.and_then(|decision| self.chosen_value(decision.event)),
         })
+    }
+
+    /// Returns the records that prove the earliest active violation of atomicity, if there is one.
+    fn atomicity_evidence(&self) -> &[EventId] {
+        self.panel()
+            .active_findings()
+            .filter(|finding| finding.property == AC1_PROPERTY.kind.property)
+            .min_by_key(|finding| finding.event)
+            .map_or(&[], |finding| &finding.evidence)
     }
 
     fn has_bit_flips(&self) -> bool {
@@ -120,39 +143,58 @@ impl Session {
     /// Returns the default diagram, which lines up the ends of the nodes' logs. It needs only
     /// `Protocol::report`. Returns `None` if no node reports a log.
     pub(crate) fn log_diagram(&self, scene: &WorldSnapshot) -> Option<Diagram> {
-        let nodes = Some(&scene.nodes).filter(|nodes| nodes.len() <= NODES_MAX)?;
-        let running = nodes.iter().filter(|node| node.life != ProcessState::Down);
-        let last = running.max_by_key(|it| (it.glance.decided, it.glance.length))?.glance.length;
-        let first = last.saturating_sub(ENTRIES) + 1;
-        let mut logs: Vec<Vec<_>> = Vec::new();
-        for node in nodes {
-            let wanted = (node.glance.length + 1).saturating_sub(first).min(ENTRIES * 32);
-            let log = self.inspect(node.address, wanted as usize)?.report.log;
-            let entry = |slot: u64| log.iter().find(|row: &&LogRow| row.slot == slot);
-            let shown = |slot| entry(slot).map(|it| (it.epoch.to_string(), it.decided));
-            logs.push((first..=last).map(shown).collect());
+        if scene.nodes.len() > NODES_MAX {
+            return None;
         }
-        logs.iter().flatten().any(Option::is_some).then_some(())?;
-        let row = |(node, log): (&NodeSnapshot, _)| {
-            (node.address, vec![log, Cell::plain(node.glance.decided)])
+        let running = scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
+        let most_advanced = running.max_by_key(|node| (node.glance.decided, node.glance.length))?;
+        let last = most_advanced.glance.length;
+        let first = last.saturating_sub(ENTRIES) + 1;
+        let table = self.log_table(&scene.nodes, first, last)?;
+
+        let epoch = match self.scenario.protocol.entry().words.epoch {
+            "" => "epoch",
+            word => word,
         };
-        let rows = nodes.iter().zip(Cell::logs(&logs)).map(row).collect();
-        let epoch = Some(self.scenario.protocol.entry().words.epoch).filter(|it| !it.is_empty());
-        let columns = vec![
-            Column::new(format!("entries {first} to {last}"), ENTRIES as usize * 3),
-            Column::optional("committed", 4),
-        ];
         Some(Diagram {
             title: "The end of each node's log".to_owned(),
-            body: Body::Table(Table { columns, rows }),
+            body: Body::Table(table),
             caption: format!(
-                "Each entry shows its {}. ■ is known to be committed, □ is not, and · is missing.",
-                epoch.unwrap_or("epoch")
+                "Each entry shows its {epoch}. ■ is known to be committed, □ is not, and · is \
+                 missing."
             ),
             rule: String::new(),
             cards: Vec::new(),
             frontier: None,
             topic: None,
         })
+    }
+
+    /// Lines up the log entries `first..=last` of each node. Returns `None` if no node has any.
+    fn log_table(&self, nodes: &[NodeSnapshot], first: u64, last: u64) -> Option<Table> {
+        let mut logs = Vec::new();
+        for node in nodes {
+            let rows_to_read = (node.glance.length + 1).saturating_sub(first).min(ENTRIES_READ_MAX);
+            let log = self.inspect(node.address, rows_to_read as usize)?.report.log;
+            let entries: Vec<_> = (first..=last)
+                .map(|slot| log.iter().find(|row| row.slot == slot))
+                .map(|entry| entry.map(|row| (row.epoch.to_string(), row.decided)))
+                .collect();
+            logs.push(entries);
+        }
+        if logs.iter().flatten().all(Option::is_none) {
+            return None;
+        }
+
+        let columns = vec![
+            Column::new(format!("entries {first} to {last}"), ENTRIES as usize * 3),
+            Column::optional("committed", 4),
+        ];
+        let rows = nodes
+            .iter()
+            .zip(Cell::logs(&logs))
+            .map(|(node, log)| (node.address, vec![log, Cell::plain(node.glance.decided)]))
+            .collect();
+        Some(Table { columns, rows })
     }
 }

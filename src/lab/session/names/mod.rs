@@ -35,16 +35,16 @@ impl Session {
     }
 
     pub(crate) fn cargo(&self, sent: EventId) -> Option<Cargo> {
-        self.current.cargo.get(sent)
+        self.current.history.cargo.get(sent)
     }
 
     /// Returns what the kernel saw in the message that was sent in a record.
     pub(crate) fn carried(&self, sent: EventId) -> Option<Name> {
-        self.current.carried.get(sent)
+        self.current.history.carried.get(sent)
     }
 
     /// Returns what a node did with the message that arrived in a record.
     pub(crate) fn reaction(&self, arrival: EventId) -> Option<Reaction> {
-        self.current.reactions.get(arrival)
+        self.current.history.reactions.get(arrival)
     }
 }
