@@ -27,14 +27,20 @@ pub(crate) struct Activations {
     /// The latent faults, by the records that applied them.
     latent: OrdMap<EventId, FaultId>,
     controls: VecDeque<Control>,
-    /// The touches that the kernel has reported without a record, and when.
-    influences: Vec<(Influence, Instant)>,
+    /// The touches that the kernel has reported without citing the fault in a record.
+    influences: Vec<Touch>,
     /// The records of the latest instant. A control that catches up has to start with these.
     recent: Vec<Record>,
 }
 
-/// An event that a fault has touched, and the record that applied the fault.
-type Influence = (EventId, EventId);
+/// An event that a fault has touched.
+#[derive(Clone, Copy, Debug)]
+struct Touch {
+    event: EventId,
+    at: Instant,
+    /// The record that applied the fault.
+    cause: EventId,
+}
 
 #[derive(Clone, Debug)]
 struct Control {
@@ -50,9 +56,9 @@ struct Control {
     expected: VecDeque<Record>,
 }
 
-/// Returns whether a record counts as a difference. A fault's own records do not, and a timer or a
-/// flipped bit counts only by what follows from it.
-const fn counts(record: &Record) -> bool {
+/// Returns whether a record can count as a difference. A fault's own records cannot, and a timer or
+/// a flipped bit counts only by what follows from it.
+const fn is_compared(record: &Record) -> bool {
     !matches!(
         record.what,
         EventKind::Injected(_)
@@ -85,8 +91,11 @@ impl Activations {
                 .any(|control| control.fault == fault && control.touched.is_some())
     }
 
-    pub fn note_influences(&mut self, influences: Vec<Influence>, now: Instant) {
-        self.influences.extend(influences.into_iter().map(|influence| (influence, now)));
+    /// Takes the kernel's pairs of a touched event and the record that applied the fault.
+    pub fn note_influences(&mut self, influences: Vec<(EventId, EventId)>, now: Instant) {
+        for (event, cause) in influences {
+            self.influences.push(Touch { event, at: now, cause });
+        }
     }
 
     /// Reads a record of the step that `run` has just taken.
@@ -104,6 +113,14 @@ impl Activations {
         if self.controls.is_empty() {
             return;
         }
+
+        self.compare_with_controls(record, run);
+        self.recent.retain(|earlier| earlier.at == record.at);
+        self.recent.push(record.clone());
+    }
+
+    /// Activates each fault whose control differs from the run at this record.
+    fn compare_with_controls(&mut self, record: &Record, run: &Driver) {
         let mut differences = Vec::new();
         for control in &mut self.controls {
             if let Some(first) = control.difference(record, run) {
@@ -113,41 +130,51 @@ impl Activations {
         for (fault, first) in differences {
             self.activate(fault, first);
         }
-        self.recent.retain(|earlier| earlier.at == record.at);
-        self.recent.push(record.clone());
     }
 
+    /// Handles the touches up to this record: those that the kernel has reported, and those that
+    /// the record cites.
     fn observe_touches(&mut self, record: &Record, run: &Driver) {
-        while let Some(place) = self.influences.iter().position(|((id, _), _)| *id <= record.id) {
-            let ((event, applied), at) = self.influences.remove(place);
-            self.touch(applied, event, at, run);
+        while let Some(index) = self.influences.iter().position(|touch| touch.event <= record.id) {
+            let touch = self.influences.remove(index);
+            self.note_touch(touch, run);
         }
-        let is_own = matches!(record.what, EventKind::Pulled { .. } | EventKind::Healed(_));
-        if is_own || self.latent.is_empty() {
+
+        let is_about_fault = matches!(record.what, EventKind::Pulled { .. } | EventKind::Healed(_));
+        if is_about_fault || self.latent.is_empty() {
             return;
         }
-        for cause in &record.because {
+        for parent in &record.because {
             // `LackOf` only names a candidate.
-            if let CausalParent::Of(applied) = cause {
-                self.touch(*applied, record.id, record.at, run);
+            if let CausalParent::Of(cause) = *parent {
+                self.note_touch(Touch { event: record.id, at: record.at, cause }, run);
             }
         }
     }
 
-    /// Notes that the record `applied`, if it is that of a latent fault, has touched an event.
-    fn touch(&mut self, applied: EventId, event: EventId, at: Instant, run: &Driver) {
-        let Some(fault) = self.latent.get(&applied).copied() else { return };
+    /// Notes a touch, if its cause is a latent fault. The first touch starts the fault's control.
+    fn note_touch(&mut self, touch: Touch, run: &Driver) {
+        let Some(fault) = self.latent.get(&touch.cause).copied() else { return };
         let Some(control) = self.controls.iter_mut().find(|control| control.fault == fault) else {
-            return self.activate(fault, event);
+            self.activate(fault, touch.event);
+            return;
         };
-        if control.touched.replace(event).is_some() {
+        let is_running = control.touched.is_some();
+        control.touched = Some(touch.event);
+        if is_running {
             return;
         }
-        control.catch_up(at, run);
-        let forked = control.forked;
-        let mut skipped = self.recent.iter().filter(|known| known.at >= at && known.id >= forked);
-        if skipped.any(|known| control.difference(known, run).is_some()) {
-            self.activate(fault, event);
+
+        control.catch_up(touch.at, run);
+        // The run may already have produced records at the instant of the touch.
+        for record in &self.recent {
+            if record.at < touch.at || record.id < control.forked {
+                continue;
+            }
+            if control.difference(record, run).is_some() {
+                self.activate(fault, touch.event);
+                return;
+            }
         }
     }
 
@@ -173,14 +200,18 @@ impl Control {
         }
     }
 
-    /// Returns the driver, with all other inputs that the run has had.
+    /// Schedules the inputs that the run has applied since the last call, except those of this
+    /// control's fault. Returns the driver.
     fn follow(&mut self, run: &Driver) -> &mut Driver {
         let driver = Arc::make_mut(&mut self.driver);
         if self.inputs < run.applied() {
             let mut pending = driver.scheduled_inputs()[driver.applied()..].to_vec();
             for timed in &run.scheduled_inputs()[self.inputs..run.applied()] {
-                if !matches!(timed.input, Input::Inject(id, _) | Input::Heal(id) if id == self.fault)
-                {
+                let is_omitted_fault = matches!(
+                    timed.input,
+                    Input::Inject(fault, _) | Input::Heal(fault) if fault == self.fault
+                );
+                if !is_omitted_fault {
                     pending.push(timed.clone());
                 }
             }
@@ -198,11 +229,14 @@ impl Control {
         while driver.step(Instant(before), &mut sink) {}
     }
 
-    /// Runs until it has a record that counts, but not beyond `until`.
-    fn expect(&mut self, until: Instant, run: &Driver) {
+    /// Runs until it has a record to compare, but not beyond `until`.
+    fn fill_expected(&mut self, until: Instant, run: &Driver) {
         let mut sink = TraceSink::new(TraceLevel::Everything);
-        while self.expected.is_empty() && self.follow(run).step(until, &mut sink) {
-            self.expected.extend(sink.records.drain(..).filter(counts));
+        while self.expected.is_empty() {
+            if !self.follow(run).step(until, &mut sink) {
+                break;
+            }
+            self.expected.extend(sink.records.drain(..).filter(is_compared));
         }
     }
 
@@ -210,18 +244,19 @@ impl Control {
     fn difference(&mut self, record: &Record, run: &Driver) -> Option<EventId> {
         let touched = self.touched?;
         if let Some(before) = record.at.0.checked_sub(1) {
-            self.expect(Instant(before), run);
+            self.fill_expected(Instant(before), run);
         }
         // Something is missing or late, and this record may have nothing to do with it.
         if self.expected.front().is_some_and(|missing| missing.at < record.at) {
             return Some(touched);
         }
-        if !counts(record) {
+
+        if !is_compared(record) {
             return None;
         }
-        self.expect(record.at, run);
+        self.fill_expected(record.at, run);
         match self.expected.pop_front() {
-            Some(own) if own.who == record.who && own.what == record.what => None,
+            Some(expected) if expected.who == record.who && expected.what == record.what => None,
             _ => Some(record.id),
         }
     }

@@ -12,26 +12,41 @@ use crate::sim::{
 /// The most claims that are remembered. Conflicting ones follow each other closely.
 const CLAIMS_MAX: usize = 1_024;
 
-/// Something about which a correct node says one thing to all.
+/// Something about which a correct node sends the same value to all its peers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Matter {
-    /// The sender and kind of a message, and its instance of agreement.
-    Message(Address, &'static str, Vec<u64>),
+    /// One kind of message from one sender, in one instance of agreement.
+    Message {
+        sender: Address,
+        kind: &'static str,
+        instance: Vec<u64>,
+    },
     Entry {
         slot: u64,
         epoch: u64,
     },
 }
 
-/// A peer, and the value that it has been told.
-type Claim = (Address, u64);
+/// A peer, and the value that it has been sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Claim {
+    peer: Address,
+    value: u64,
+}
+
+/// A claim that a node has made while it equivocates because of `fault`.
+struct Statement {
+    fault: FaultId,
+    matter: Matter,
+    claim: Claim,
+}
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Conflicts {
     /// For each fault, the first record of a statement that contradicts an earlier one.
     pub first: OrdMap<FaultId, Record>,
     /// The equivocations, by the records that applied them.
-    watched: OrdMap<EventId, FaultId>,
+    equivocations: OrdMap<EventId, FaultId>,
     claims: OrdMap<Matter, OrdSet<Claim>>,
 }
 
@@ -49,38 +64,46 @@ impl Conflicts {
         if let EventKind::Pulled { fault, lever } = &record.what
             && let FaultPrimitive::Lie { lie: Lie::Equivocate { .. }, .. } = **lever
         {
-            self.watched.insert(record.id, *fault);
+            self.equivocations.insert(record.id, *fault);
         }
-        let Some((fault, matter, (peer, value))) = self.statement(record, facts) else { return };
+
+        let Some(Statement { fault, matter, claim }) = self.statement(record, facts) else {
+            return;
+        };
         if self.claims.len() == CLAIMS_MAX {
             self.claims.clear();
         }
-        let told = self.claims.entry(matter).or_default();
-        if told.iter().any(|(other, said)| *other != peer && *said != value) {
+        let claims = self.claims.entry(matter).or_default();
+        if claims.iter().any(|earlier| earlier.peer != claim.peer && earlier.value != claim.value) {
             self.first.entry(fault).or_insert_with(|| record.clone());
         }
-        told.insert((peer, value));
+        claims.insert(claim);
     }
 
     /// Reads what an equivocating node tells a peer in a record.
-    fn statement(&self, record: &Record, facts: &Facts) -> Option<(FaultId, Matter, Claim)> {
-        let (_, newest) = self.watched.get_max()?;
+    fn statement(&self, record: &Record, facts: &Facts) -> Option<Statement> {
+        let (_, newest_fault) = self.equivocations.get_max()?;
         match &record.what {
-            EventKind::Sent { to, detail } => {
+            EventKind::Sent { to, detail: message } => {
                 let fault =
-                    record.because.iter().find_map(|cause| self.watched.get(&cause.id()))?;
-                let (instance, value) = claim(facts, detail)?;
-                Some((
-                    *fault,
-                    Matter::Message(record.who?, detail.kind.name, instance),
-                    (*to, value),
-                ))
+                    record.because.iter().find_map(|cause| self.equivocations.get(&cause.id()))?;
+                let (instance, value) = claim(facts, message)?;
+                Some(Statement {
+                    fault: *fault,
+                    matter: Matter::Message {
+                        sender: record.who?,
+                        kind: message.kind.name,
+                        instance,
+                    },
+                    claim: Claim { peer: *to, value },
+                })
             }
             // The trace has no room for the entries of a message, but shows where they end up.
-            EventKind::Noted(ProtocolEvent::Appended { slot, entry }) => {
-                let matter = Matter::Entry { slot: *slot, epoch: entry.epoch };
-                Some((*newest, matter, (record.who?, entry.value)))
-            }
+            EventKind::Noted(ProtocolEvent::Appended { slot, entry }) => Some(Statement {
+                fault: *newest_fault,
+                matter: Matter::Entry { slot: *slot, epoch: entry.epoch },
+                claim: Claim { peer: record.who?, value: entry.value },
+            }),
             _ => None,
         }
     }

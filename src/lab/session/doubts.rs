@@ -4,28 +4,38 @@ use imbl::OrdSet;
 
 use crate::sim::{Address, EventKind, ProcessState, ProtocolEvent, Record};
 
-/// Each doubted node, with a peer that doubts it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Doubts(OrdSet<(Address, Address)>);
+pub(crate) struct Doubts {
+    doubts: OrdSet<Doubt>,
+}
+
+/// A doubted node, with a peer that doubts it. Doubts are ordered by `node` first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Doubt {
+    node: Address,
+    peer: Address,
+}
 
 impl Doubts {
     pub fn observe(&mut self, record: &Record) {
         let Some(peer) = record.who else { return };
         match record.what {
             EventKind::Noted(ProtocolEvent::Suspects(node) | ProtocolEvent::Buries(node)) => {
-                self.0.insert((node, peer));
+                self.doubts.insert(Doubt { node, peer });
             }
             EventKind::Noted(ProtocolEvent::Trusts(node)) => {
-                self.0.remove(&(node, peer));
+                self.doubts.remove(&Doubt { node, peer });
             }
             EventKind::Life(ProcessState::Down) => {
-                self.0 = self.0.iter().filter(|(_, by)| *by != peer).copied().collect();
+                self.doubts =
+                    self.doubts.iter().filter(|doubt| doubt.peer != peer).copied().collect();
             }
             _ => {}
         }
     }
 
     pub fn is_doubted(&self, node: Address) -> bool {
-        self.0.range((node, Address::Node(0))..).next().is_some_and(|(next, _)| *next == node)
+        let lowest_possible = Doubt { node, peer: Address::Node(0) };
+        self.doubts.range(lowest_possible..).next().is_some_and(|doubt| doubt.node == node)
     }
 }

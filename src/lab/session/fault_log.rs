@@ -57,12 +57,28 @@ impl FaultHistory {
         group.len() > 1 && is_whole && group.iter().all(|node| self.has_target(*node))
     }
 
-    /// Returns whether the fault can be what `by` noticed at `now` when it blamed `of`.
-    fn explains(&self, by: Address, of: Option<Address>, now: Instant) -> bool {
-        let is_named = of.is_some_and(|of| self.has_target(of));
-        let is_current = self.healed.is_none_or(|(_, at)| is_named && now.since(at) <= GRACE);
-        let is_about = is_named || of.is_none() || self.targets.is_empty();
-        is_current && is_about && self.activated.is_some() && !self.has_target(by)
+    /// Logs that one of the fault's primitives was applied in `record`, and the nodes it reached.
+    fn observe_primitive(&mut self, record: &Record, primitive: &FaultPrimitive) {
+        self.applied.get_or_insert((record.id, record.at));
+        if self.is_way_back(primitive) {
+            return;
+        }
+        for node in primitive.held().unwrap_or_default() {
+            if node.is_node() && !self.has_target(*node) {
+                self.targets.push((record.id, *node));
+            }
+        }
+    }
+
+    /// Returns whether the fault can be what `observer` noticed at `now`, when it blamed `blamed`.
+    fn explains(&self, observer: Address, blamed: Option<Address>, now: Instant) -> bool {
+        let blames_target = blamed.is_some_and(|node| self.has_target(node));
+        let is_current = match self.healed {
+            Some((_, healed_at)) => blames_target && now.since(healed_at) <= GRACE,
+            None => true,
+        };
+        let is_relevant = blames_target || blamed.is_none() || self.targets.is_empty();
+        is_current && is_relevant && self.activated.is_some() && !self.has_target(observer)
     }
 
     fn truncate(&mut self, next: EventId) {
@@ -70,7 +86,8 @@ impl FaultHistory {
         self.applied.take_if(|(record, _)| *record >= next);
         self.activated.take_if(|(record, _)| *record >= next);
         self.healed.take_if(|(record, _)| *record >= next);
-        if self.failover.take_if(|(record, ..)| *record >= next).is_some() {
+        if self.failover.is_some_and(|(record, ..)| record >= next) {
+            self.failover = None;
             self.replaced = None;
         }
         self.notices.retain(|notice| notice.record < next);
@@ -84,10 +101,23 @@ pub(crate) struct FaultLog {
     faults: SmallMap<FaultId, FaultHistory>,
     /// Number of faults that have been activated.
     activated: usize,
-    /// Each change of leader.
-    leaders: Vector<(EventId, Address)>,
-    /// Each crash, pause and restart of a node.
-    lives: Vector<(EventId, Instant, Address, ProcessState)>,
+    leader_changes: Vector<LeaderChange>,
+    state_changes: Vector<StateChange>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct LeaderChange {
+    record: EventId,
+    leader: Address,
+}
+
+/// A crash, pause or restart of a node.
+#[derive(Clone, Copy, Debug)]
+struct StateChange {
+    record: EventId,
+    at: Instant,
+    node: Address,
+    state: ProcessState,
 }
 
 impl FaultLog {
@@ -96,83 +126,114 @@ impl FaultLog {
             facts,
             faults: SmallMap::new(),
             activated: 0,
-            leaders: Vector::new(),
-            lives: Vector::new(),
+            leader_changes: Vector::new(),
+            state_changes: Vector::new(),
         }
     }
 
     /// Logs what `record` says about a fault. `activations` must already reflect the record.
     pub(crate) fn observe(&mut self, record: &Record, activations: &OrdMap<FaultId, EventId>) {
         if activations.len() != self.activated {
-            self.activated = activations.len();
-            for (_, fault) in self.faults.iter_mut().filter(|it| activations.contains_key(it.0)) {
-                fault.activated.get_or_insert((record.id, record.at));
-            }
+            self.observe_activations(record, activations);
         }
-        if let (EventKind::Life(state), Some(node)) = (&record.what, record.who) {
-            self.lives.push_back((record.id, record.at, node, *state));
+        if let EventKind::Life(state) = record.what
+            && let Some(node) = record.who
+        {
+            self.state_changes.push_back(StateChange {
+                record: record.id,
+                at: record.at,
+                node,
+                state,
+            });
         }
-        match (&record.what, record.who) {
-            (EventKind::Injected(fault), _) => {
-                self.faults.insert(
-                    *fault,
-                    FaultHistory { injected: record.id, ..FaultHistory::default() },
-                );
+
+        match &record.what {
+            EventKind::Injected(fault) => {
+                let history = FaultHistory { injected: record.id, ..FaultHistory::default() };
+                self.faults.insert(*fault, history);
             }
-            _ if self.faults.is_empty() => {}
-            (EventKind::Pulled { fault, lever: primitive }, _) => {
-                let Some(fault) = self.faults.get_mut(fault) else { return };
-                fault.applied.get_or_insert((record.id, record.at));
-                if fault.is_way_back(primitive) {
-                    return;
-                }
-                for node in primitive.held().unwrap_or_default() {
-                    if node.is_node() && !fault.has_target(*node) {
-                        fault.targets.push((record.id, *node));
-                    }
+            EventKind::Pulled { fault, lever: primitive } => {
+                if let Some(history) = self.faults.get_mut(fault) {
+                    history.observe_primitive(record, primitive);
                 }
             }
-            (EventKind::Healed(fault), _) => {
-                if let Some(fault) = self.faults.get_mut(fault) {
-                    fault.healed.get_or_insert((record.id, record.at));
+            EventKind::Healed(fault) => {
+                if let Some(history) = self.faults.get_mut(fault) {
+                    history.healed.get_or_insert((record.id, record.at));
                 }
             }
-            (EventKind::Client(ClientReport::Judged { node, healthy: false, .. }), Some(by)) => {
-                self.notice(record, by, Some(*node), None);
-            }
-            _ => {
-                if let Some(Notice { by, of, sign }) = (self.facts.notices)(record) {
-                    self.notice(record, by, of, Some(sign));
-                }
+            _ if !self.faults.is_empty() => self.observe_detection(record),
+            _ => {}
+        }
+    }
+
+    /// Logs `record` as the activation of each fault that is newly active.
+    fn observe_activations(&mut self, record: &Record, activations: &OrdMap<FaultId, EventId>) {
+        self.activated = activations.len();
+        for (fault, history) in &mut self.faults {
+            if activations.contains_key(fault) {
+                history.activated.get_or_insert((record.id, record.at));
             }
         }
     }
 
-    fn notice(&mut self, record: &Record, by: Address, of: Option<Address>, sign: Option<Sign>) {
+    /// Logs `record` if it is a monitor's alert, or shows that a node has noticed something wrong.
+    fn observe_detection(&mut self, record: &Record) {
+        if let EventKind::Client(ClientReport::Judged { node, healthy: false, .. }) = record.what
+            && let Some(monitor) = record.who
+        {
+            self.notice(record, monitor, Some(node), None);
+        } else if let Some(Notice { by, of, sign }) = (self.facts.notices)(record) {
+            self.notice(record, by, of, Some(sign));
+        }
+    }
+
+    /// Adds an observation to each fault that explains it, unless that fault has already been
+    /// noticed by the same sign.
+    fn notice(
+        &mut self,
+        record: &Record,
+        observer: Address,
+        blamed: Option<Address>,
+        sign: Option<Sign>,
+    ) {
         // A faulty node is no witness: an isolated node suspects everyone, and a Byzantine node may
         // report anything.
-        if self.faults.values().any(|fault| fault.healed.is_none() && fault.has_target(by)) {
+        if self.faults.values().any(|fault| fault.healed.is_none() && fault.has_target(observer)) {
             return;
         }
-        let (record, at) = (record.id, record.at);
-        let explains = |fault: &FaultHistory| fault.explains(by, of, at);
+
+        let explains = |fault: &FaultHistory| fault.explains(observer, blamed, record.at);
         let is_ambiguous =
-            of.is_none() && self.faults.values().filter(|it| explains(it)).count() > 1;
-        for fault in self.faults.values_mut().filter(|fault| explains(fault)) {
-            if fault.notices.iter().all(|known| known.sign != sign) {
-                fault.notices.push(Noticed { record, at, by, of, sign, is_ambiguous });
+            blamed.is_none() && self.faults.values().filter(|fault| explains(fault)).count() > 1;
+        let noticed = Noticed {
+            record: record.id,
+            at: record.at,
+            by: observer,
+            of: blamed,
+            sign,
+            is_ambiguous,
+        };
+        for fault in self.faults.values_mut() {
+            if explains(fault) && fault.notices.iter().all(|earlier| earlier.sign != sign) {
+                fault.notices.push(noticed);
             }
         }
     }
 
     /// Logs that `leader` began to lead at `record`.
     pub(crate) fn observe_leader(&mut self, record: &Record, leader: Address) {
-        let former = self.leaders.last().map(|(_, former)| *former);
+        let former = self.leader_changes.last().map(|change| change.leader);
         if former == Some(leader) || self.facts.leadership == Leadership::Rotating {
             return;
         }
-        self.leaders.push_back((record.id, leader));
-        for fault in self.faults.values_mut().filter(|_| former.is_some()) {
+        self.leader_changes.push_back(LeaderChange { record: record.id, leader });
+
+        // The first election is not a failover.
+        if former.is_none() {
+            return;
+        }
+        for fault in self.faults.values_mut() {
             if fault.failover.is_none() {
                 fault.failover = Some((record.id, record.at, leader));
                 fault.replaced = former;
@@ -183,10 +244,12 @@ impl FaultLog {
     /// Removes everything from the trace record `next` onwards.
     pub(crate) fn truncate(&mut self, next: EventId) {
         self.faults.retain(|_, fault| fault.injected < next);
-        self.faults.values_mut().for_each(|fault| fault.truncate(next));
+        for fault in self.faults.values_mut() {
+            fault.truncate(next);
+        }
         self.activated = self.faults.values().filter(|fault| fault.activated.is_some()).count();
-        self.leaders.retain(|(record, _)| *record < next);
-        self.lives.retain(|(record, ..)| *record < next);
+        self.leader_changes.retain(|change| change.record < next);
+        self.state_changes.retain(|change| change.record < next);
     }
 
     /// Lists the crashes, pauses and restarts before the trace record `next`, oldest first.
@@ -194,8 +257,8 @@ impl FaultLog {
         &self,
         next: EventId,
     ) -> impl Iterator<Item = (Instant, Address, ProcessState)> {
-        let so_far = self.lives.iter().take_while(move |(record, ..)| *record < next);
-        so_far.map(|&(_, at, node, state)| (at, node, state))
+        let so_far = self.state_changes.iter().take_while(move |change| change.record < next);
+        so_far.map(|change| (change.at, change.node, change.state))
     }
 
     /// Returns the history of `fault` before the trace record `next`.

@@ -127,6 +127,8 @@ pub struct Milestone {
 /// A repeated suspicion or anomaly about a node gets no new timeline marker if it comes within this
 /// time of the previous one.
 const DEDUP_WINDOW: Span = Span::secs(1);
+/// Takes the place of a property name when the report is a suspicion that a node has failed.
+const SUSPICION: &str = "";
 
 /// Deduplication state, so that many nodes reporting the same event produce one milestone.
 #[derive(Clone, Debug, Default)]
@@ -136,16 +138,16 @@ pub(crate) struct MilestoneDedup {
     /// The latest epoch that had a leader.
     leader_epoch: u64,
     /// The time of the latest report about each node, keyed by (property name, node). The property
-    /// name is that of the violated property, or is empty for a suspicion that the node has failed.
+    /// name is that of the violated property, or `SUSPICION`.
     last_reports: OrdMap<(&'static str, Address), Instant>,
 }
 
 impl MilestoneDedup {
-    /// Records that `what` was reported about the node `of`. Returns `false` if the same report was
+    /// Records that `property` was reported about `node`. Returns `false` if the same report was
     /// already made within the last `DEDUP_WINDOW`.
-    fn is_first(&mut self, what: &'static str, of: Address, now: Instant) -> bool {
-        let before = self.last_reports.insert((what, of), now);
-        before.is_none_or(|before| now.since(before) > DEDUP_WINDOW)
+    fn insert_report(&mut self, property: &'static str, node: Address, now: Instant) -> bool {
+        let previous = self.last_reports.insert((property, node), now);
+        previous.is_none_or(|previous| now.since(previous) > DEDUP_WINDOW)
     }
 }
 
@@ -166,8 +168,8 @@ impl Milestone {
     }
 
     /// Returns whether this milestone is a gray-failure or false-alarm finding about a node that
-    /// was in fact crashed, paused, partitioned or just recovering, or calls a request slow that
-    /// the counts have as rejected.
+    /// was in fact crashed, paused, partitioned or just recovering, or reports a request as
+    /// slow although it counts as rejected.
     pub(crate) fn is_mislabelled(&self, session: &Session) -> bool {
         let MilestoneEvent::Found(property, _, subject) = self.what else { return false };
         if property == latency_slo::KIND.property {
@@ -210,9 +212,12 @@ impl Milestone {
                 reported.decided = *slot;
                 MilestoneEvent::Decided(*slot)
             }
-            EventKind::Noted(ProtocolEvent::Suspects(about)) => {
-                reported.is_first("", *about, record.at).then_some(())?;
-                MilestoneEvent::Suspects(who?, *about)
+            EventKind::Noted(ProtocolEvent::Suspects(suspect)) => {
+                let is_new = reported.insert_report(SUSPICION, *suspect, record.at);
+                if !is_new {
+                    return None;
+                }
+                MilestoneEvent::Suspects(who?, *suspect)
             }
             EventKind::Client(ClientReport::Judged { node, healthy, by }) => {
                 MilestoneEvent::Judged { monitor: who?, node: *node, healthy: *healthy, by }
@@ -233,45 +238,43 @@ impl Milestone {
         moves: u64,
         truth: &GroundTruth,
     ) -> Vec<Milestone> {
-        let mut found: Vec<Milestone> = Vec::new();
-        // Return early unless the record is a client's or monitor's report. Only those reports
-        // update `truth.observed_health()`, so after any other record its list of changes is stale
-        // and would produce a duplicate milestone.
-        if !matches!(
-            record.what,
-            EventKind::Client(ClientReport::Saw(_) | ClientReport::Judged { .. })
-        ) {
-            return found;
-        }
-        let views = truth.observed_health();
-        for change in views.changes().iter().filter(|c| Cell::Gray == c.was || Cell::Gray == c.is) {
-            let observer =
-                views.monitors().iter().find(|observer| observer.monitor == change.monitor);
-            let Some(monitor) = observer.map(|observer| (observer.monitor, observer.probe)) else {
+        // Only the reports of clients and monitors update `truth.observed_health()`. After any
+        // other record, its list of changes is stale and would produce a duplicate milestone.
+        let EventKind::Client(ClientReport::Saw(_) | ClientReport::Judged { .. }) = record.what
+        else {
+            return Vec::new();
+        };
+
+        let health = truth.observed_health();
+        let mut milestones: Vec<Milestone> = Vec::new();
+        for change in health.changes() {
+            if change.was != Cell::Gray && change.is != Cell::Gray {
                 continue;
-            };
+            }
+            let config = health.monitors().iter().find(|config| config.monitor == change.monitor);
+            let Some(config) = config else { continue };
+            let monitor = (config.monitor, config.probe);
+
             // If the previous milestone is for the same node and the same new state, add this
             // monitor to it instead of creating a second milestone.
-            match found.last_mut().map(|last| &mut last.what) {
-                Some(MilestoneEvent::Gray { node, monitors, is, .. })
-                    if (*node, *is) == (change.node, change.is) =>
-                {
-                    monitors.push(monitor);
-                }
-                _ => found.push(Milestone {
-                    moves,
-                    at: record.at,
-                    record: record.id,
-                    what: MilestoneEvent::Gray {
-                        node: change.node,
-                        monitors: vec![monitor],
-                        is: change.is,
-                        users: views.users(change.node),
-                    },
-                }),
+            if let Some(previous) = milestones.last_mut()
+                && let MilestoneEvent::Gray { node, monitors, is, .. } = &mut previous.what
+                && *node == change.node
+                && *is == change.is
+            {
+                monitors.push(monitor);
+                continue;
             }
+
+            let what = MilestoneEvent::Gray {
+                node: change.node,
+                monitors: vec![monitor],
+                is: change.is,
+                users: health.users(change.node),
+            };
+            milestones.push(Milestone { moves, at: record.at, record: record.id, what });
         }
-        found
+        milestones
     }
 
     /// Creates a timeline marker if an oracle's `signal` reports a new finding. Returns `None` if
@@ -282,12 +285,15 @@ impl Milestone {
         reported: &mut MilestoneDedup,
     ) -> Option<Milestone> {
         let Signal::Raised(finding) = signal else { return None };
-        if let Subject::Pair(_, of) = finding.subject
+        if let Subject::Pair(_, node) = finding.subject
             && finding.grade == Severity::Deviation
-            && !reported.is_first(finding.property, of, finding.at)
         {
-            return None;
+            let is_new = reported.insert_report(finding.property, node, finding.at);
+            if !is_new {
+                return None;
+            }
         }
+
         let what = MilestoneEvent::Found(finding.property, finding.grade, finding.subject);
         Some(Milestone { moves, at: finding.at, record: finding.event, what })
     }
@@ -300,7 +306,7 @@ impl fmt::Display for Milestone {
                 write!(f, "{who} is {} in {word} {epoch}", role.word())
             }
             MilestoneEvent::Decided(slot) => write!(f, "entry {slot} is committed"),
-            MilestoneEvent::Suspects(who, about) => write!(f, "{who} suspects {about}"),
+            MilestoneEvent::Suspects(node, suspect) => write!(f, "{node} suspects {suspect}"),
             MilestoneEvent::Judged { monitor, node, healthy: true, by } => {
                 write!(f, "{monitor} reports {node} healthy again ({by})")
             }
@@ -312,21 +318,21 @@ impl fmt::Display for Milestone {
             }
             MilestoneEvent::Injected(fault) => write!(f, "{fault} injected"),
             MilestoneEvent::Healed(fault) => write!(f, "{fault} healed"),
-            MilestoneEvent::Switched(name, on) => match asked_for(name, *on) {
-                Some(wish) => f.write_str(wish),
-                None => write!(
-                    f,
-                    "{} switched {}",
-                    mechanisms::setting_title(name),
-                    if *on { "on" } else { "off" }
-                ),
-            },
-            MilestoneEvent::Life(who, process_state) => {
-                write!(f, "{who} is {}", process_state.word())
+            MilestoneEvent::Switched(name, on) => write_switch(f, name, *on),
+            MilestoneEvent::Life(node, process_state) => {
+                write!(f, "{node} is {}", process_state.word())
             }
             MilestoneEvent::Found(property, _, subject) => write_finding(f, property, *subject),
         }
     }
+}
+
+fn write_switch(f: &mut fmt::Formatter<'_>, switch: &str, on: bool) -> fmt::Result {
+    if let Some(membership_change) = asked_for(switch, on) {
+        return f.write_str(membership_change);
+    }
+    let state = if on { "on" } else { "off" };
+    write!(f, "{} switched {state}", mechanisms::setting_title(switch))
 }
 
 /// Writes the name of a violation and its subject, such as a node. If clients can observe the

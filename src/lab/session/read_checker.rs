@@ -43,34 +43,38 @@ pub(crate) struct ReadChecker {
 impl ReadChecker {
     /// Returns a checker, unless the scenario's protocol guarantees nothing about reads.
     pub(crate) fn new(scenario: &Scenario) -> Option<ReadChecker> {
-        let is_fresh =
-            |it: &&str| [linearizable::KIND.property, regular_register::KIND.property].contains(it);
         let properties = judged(scenario);
-        let allows_stale = !properties.iter().any(is_fresh);
-        if allows_stale && !properties.contains(&integrity::KIND.property) {
+        let guarantees_freshness = properties.contains(&linearizable::KIND.property)
+            || properties.contains(&regular_register::KIND.property);
+        let guarantees_integrity = properties.contains(&integrity::KIND.property);
+        if !guarantees_freshness && !guarantees_integrity {
             return None;
         }
-        Some(ReadChecker { allows_stale, ..ReadChecker::default() })
+        Some(ReadChecker { allows_stale: !guarantees_freshness, ..ReadChecker::default() })
     }
 
     /// Takes note of a write's start or end, and of a value that was read.
     pub(crate) fn observe(&mut self, record: &Record) {
         let EventKind::Client(report) = &record.what else { return };
+        let is_from_client = matches!(record.who, Some(Address::Client(_)));
         match *report {
             ClientReport::Called { op: Op::Write { key, value }, .. } => {
                 self.writes.insert((key, value), Write { began: record.at, visible_at: None });
             }
-            _ if !matches!(record.who, Some(Address::Client(_))) => {}
-            ClientReport::Returned { op, outcome, .. } => match (op, outcome) {
-                (Op::Write { key, value }, Outcome::Refused) => {
-                    self.writes.remove(&(key, value));
-                }
-                (Op::Write { key, value }, Outcome::Written)
-                | (Op::Read { key }, Outcome::Read(Some(value))) => {
-                    self.make_visible(key, value, record.at);
-                }
-                _ => {}
-            },
+            ClientReport::Returned { op, outcome, .. } if is_from_client => {
+                self.observe_response(op, outcome, record.at);
+            }
+            _ => {}
+        }
+    }
+
+    fn observe_response(&mut self, op: Op, outcome: Outcome, now: Instant) {
+        match (op, outcome) {
+            (Op::Write { key, value }, Outcome::Refused) => {
+                self.writes.remove(&(key, value));
+            }
+            (Op::Write { key, value }, Outcome::Written)
+            | (Op::Read { key }, Outcome::Read(Some(value))) => self.make_visible(key, value, now),
             _ => {}
         }
     }
@@ -80,21 +84,21 @@ impl ReadChecker {
             return;
         };
         self.writes.insert((key, value), Write { began, visible_at: Some(now) });
-        if self.newest_visible_at(key, now) < Some(began) {
+        if self.newest_visible_at(key, now).is_none_or(|newest| newest < began) {
             self.newest_visible.insert((key, now), began);
         }
     }
 
+    /// Returns the latest start of any write to `key` that was visible by the time `at`.
     fn newest_visible_at(&self, key: u64, at: Instant) -> Option<Instant> {
-        let ((of, _), began) = self.newest_visible.get_prev(&(key, at))?;
-        (*of == key).then_some(*began)
+        let ((found_key, _), began) = self.newest_visible.get_prev(&(key, at))?;
+        (*found_key == key).then_some(*began)
     }
 
     /// Judges a request that has just ended. Returns `None` unless it is an incorrect read.
     pub(crate) fn judge(&self, request: &Operation) -> Option<BadRead> {
-        let (Op::Read { key }, (_, Outcome::Read(value))) = (request.op, request.returned?) else {
-            return None;
-        };
+        let Op::Read { key } = request.op else { return None };
+        let Some((_, Outcome::Read(value))) = request.returned else { return None };
         self.judge_read(key, value, request.called_at)
     }
 
@@ -117,7 +121,10 @@ impl ReadChecker {
         if self.allows_stale {
             return None;
         }
-        let before = Instant(called_at.0.checked_sub(1)?);
-        (self.newest_visible_at(key, before)? > visible_at).then_some(BadRead::Stale)
+
+        // The value is stale if a later write was already visible when the read began.
+        let just_before_read = Instant(called_at.0.checked_sub(1)?);
+        let newest_write_began = self.newest_visible_at(key, just_before_read)?;
+        (newest_write_began > visible_at).then_some(BadRead::Stale)
     }
 }

@@ -4,6 +4,7 @@
 //! every snapshot. This log is stored once per branch of the run, so it can keep all of them.
 
 use std::cmp::Ordering;
+use std::ops::Range;
 
 use imbl::Vector;
 
@@ -99,7 +100,8 @@ impl Contract {
 
     /// Classifies a request that ended at the time `ended`.
     pub(crate) fn status_of(&self, request: &Operation, ended: Instant) -> Status {
-        self.status(request.returned.map(|(_, outcome)| outcome), ended.since(request.called_at))
+        let outcome = request.returned.map(|(_, outcome)| outcome);
+        self.status(outcome, ended.since(request.called_at))
     }
 
     pub(crate) fn is_late(&self, latency: Span) -> bool {
@@ -147,17 +149,17 @@ impl Counts {
         self.served() + self.failed()
     }
 
-    fn add(&mut self, status: Status, op: Op, read: Option<BadRead>) {
-        *match status {
-            Status::Ok if read.is_some() => &mut self.wrong_in_time,
-            Status::Ok => &mut self.ok,
-            Status::Slow => &mut self.slow,
-            Status::Declined => &mut self.declined,
-            Status::Rejected => &mut self.rejected,
-            Status::TimedOut => &mut self.timed_out,
-            Status::Abandoned => &mut self.abandoned,
-        } += 1;
-        match (op, read) {
+    fn add(&mut self, status: Status, op: Op, bad_read: Option<BadRead>) {
+        match status {
+            Status::Ok if bad_read.is_some() => self.wrong_in_time += 1,
+            Status::Ok => self.ok += 1,
+            Status::Slow => self.slow += 1,
+            Status::Declined => self.declined += 1,
+            Status::Rejected => self.rejected += 1,
+            Status::TimedOut => self.timed_out += 1,
+            Status::Abandoned => self.abandoned += 1,
+        }
+        match (op, bad_read) {
             (Op::Write { .. }, _) if status.is_failed() => self.writes_failed += 1,
             (Op::Write { .. }, _) => self.writes_served += 1,
             (_, Some(BadRead::Stale)) => self.stale_reads += 1,
@@ -241,7 +243,13 @@ pub(crate) struct RequestLog {
     /// The bursts of each kind of suffering, so that no frame has to scan a long run for them.
     bursts: [Vector<Burst>; 3],
     /// When each `AttemptEvent` occurred.
-    attempts: [Vector<(EventId, Instant)>; 3],
+    attempts: [Vector<Occurrence>; 3],
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Occurrence {
+    record: EventId,
+    at: Instant,
 }
 
 /// What a client does before its request finishes.
@@ -255,46 +263,65 @@ pub(crate) enum AttemptEvent {
 
 impl RequestLog {
     pub(crate) fn new(contract: Contract) -> RequestLog {
-        let (finished, bursts, attempts) = Default::default();
-        RequestLog { contract, finished, bursts, attempts }
+        RequestLog {
+            contract,
+            finished: Vector::new(),
+            bursts: Default::default(),
+            attempts: Default::default(),
+        }
     }
 
     /// Logs a request as finished. `record` is the trace record of its completion.
-    pub(crate) fn push(&mut self, request: &Operation, record: &Record, read: Option<BadRead>) {
-        let (record, at) = (record.id, record.at);
-        let (status, latency) = (self.contract.status_of(request, at), at.since(request.called_at));
-        let before = self.totals(self.finished.len());
-        let mut totals = before;
-        totals.add(status, request.op, read);
-        let is_write = matches!(request.op, Op::Write { .. });
-        let previous = self.finished.back().filter(|_| !self.finished.len().is_multiple_of(BLOCK));
-        let own = if status.is_failed() { Span::ZERO } else { latency };
-        let block_peak = previous.map_or(own, |previous| previous.block_peak.max(own));
+    pub(crate) fn push(&mut self, request: &Operation, record: &Record, bad_read: Option<BadRead>) {
+        let status = self.contract.status_of(request, record.at);
+        let latency = record.at.since(request.called_at);
+        let totals_before = self.totals_of_first(self.finished.len());
+        let mut totals = totals_before;
+        totals.add(status, request.op, bad_read);
+
+        let response_latency = if status.is_failed() { Span::ZERO } else { latency };
         self.finished.push_back(FinishedRequest {
-            record,
-            at,
+            record: record.id,
+            at: record.at,
             latency,
             status,
-            is_write,
-            is_wrong: read.is_some(),
-            block_peak,
+            is_write: matches!(request.op, Op::Write { .. }),
+            is_wrong: bad_read.is_some(),
+            block_peak: self.open_block_peak().max(response_latency),
             totals,
         });
+
         for kind in Suffering::ALL {
-            if kind.counter()(totals) == kind.counter()(before) {
-                continue;
+            let count = kind.counter();
+            if count(totals) != count(totals_before) {
+                self.add_to_burst(kind, request, record);
             }
+        }
+    }
+
+    /// Returns the highest latency so far in the block to which the next request belongs.
+    fn open_block_peak(&self) -> Span {
+        let starts_new_block = self.finished.len().is_multiple_of(BLOCK);
+        match self.finished.back() {
+            Some(previous) if !starts_new_block => previous.block_peak,
+            _ => Span::ZERO,
+        }
+    }
+
+    /// Extends the latest burst of a kind with a request that ended in `record`, or starts one.
+    fn add_to_burst(&mut self, kind: Suffering, request: &Operation, record: &Record) {
+        let start = match self.contract.slo {
             // A request is slow from the moment that it is overdue.
-            let slo = self.contract.slo.filter(|_| kind == Suffering::Slow);
-            let start = slo.map_or(at, |slo| request.called_at + slo);
-            let bursts = &mut self.bursts[kind as usize];
+            Some(slo) if kind == Suffering::Slow => request.called_at + slo,
+            _ => record.at,
+        };
+        let bursts = &mut self.bursts[kind as usize];
+        match bursts.back_mut() {
             // A burst's start never changes, so that a rewound run has the bursts that it had then.
-            let continues =
-                |last: &&mut Burst| (last.start..=last.end + BURST_GAP).contains(&start);
-            match bursts.back_mut().filter(continues) {
-                Some(last) => last.end = at,
-                None => bursts.push_back(Burst { first: record, start, end: at }),
+            Some(last) if (last.start..=last.end + BURST_GAP).contains(&start) => {
+                last.end = record.at
             }
+            _ => bursts.push_back(Burst { first: record.id, start, end: record.at }),
         }
     }
 
@@ -308,72 +335,92 @@ impl RequestLog {
     /// Lists the times and latencies of the responses from `since` until the trace record `next`.
     /// If they are many, it lists only the peak of each block.
     pub(crate) fn latencies(&self, since: Instant, next: EventId) -> Vec<(Instant, Span)> {
-        let end = self.before(next);
-        let start = partition_point(&self.finished, |request| request.at < since).min(end);
+        let Range { start, end } = self.indices(since, next);
         if end - start <= SCANNED_MAX {
-            let served = self.newest(next).take(end - start).filter(|it| !it.status.is_failed());
-            return served.map(|request| (request.at, request.latency)).collect();
+            return self
+                .newest(next)
+                .take(end - start)
+                .filter(|request| !request.status.is_failed())
+                .map(|request| (request.at, request.latency))
+                .collect();
         }
-        let block_ends = (start.next_multiple_of(BLOCK) + BLOCK - 1..end).step_by(BLOCK);
-        let lasts = block_ends.chain([end - 1]).map(|index| &self.finished[index]);
-        lasts.map(|request| (request.at, request.block_peak)).collect()
+
+        // The last request of a block holds its peak. The newest block may be incomplete.
+        let first_block_end = start.next_multiple_of(BLOCK) + BLOCK - 1;
+        let block_ends = (first_block_end..end).step_by(BLOCK).chain([end - 1]);
+        block_ends
+            .map(|index| &self.finished[index])
+            .map(|request| (request.at, request.block_peak))
+            .collect()
     }
 
     /// Logs `record` if it is the start or the timeout of a client's attempt.
     pub(crate) fn observe_attempt(&mut self, record: &Record) {
         const TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
+        let Some(Address::Client(_)) = record.who else { return };
         let event = match record.what {
-            _ if !matches!(record.who, Some(Address::Client(_))) => return,
             EventKind::Client(ClientReport::Called { .. }) => AttemptEvent::First,
             EventKind::Client(ClientReport::Retried { .. }) => AttemptEvent::Retry,
             EventKind::Fired { timer: TIMER } => AttemptEvent::Timeout,
             _ => return,
         };
-        self.attempts[event as usize].push_back((record.id, record.at));
+        self.attempts[event as usize].push_back(Occurrence { record: record.id, at: record.at });
     }
 
     /// Removes everything from the trace record `next` onwards.
     pub(crate) fn truncate(&mut self, next: EventId) {
         self.bursts = Suffering::ALL.map(|kind| self.bursts(kind, next).collect());
-        self.finished.truncate(self.before(next));
+        self.finished.truncate(self.count_before(next));
         for events in &mut self.attempts {
-            events.truncate(partition_point(events, |it| it.0 < next));
+            events.truncate(partition_point(events, |event| event.record < next));
         }
     }
 
     /// Counts the requests that finished at or after the time `since`, but before the trace record
     /// `next`.
     pub(crate) fn counts(&self, since: Instant, next: EventId) -> Counts {
-        let end = self.before(next);
-        let start = partition_point(&self.finished, |request| request.at < since).min(end);
-        self.totals(end).since(self.totals(start))
+        let Range { start, end } = self.indices(since, next);
+        self.totals_of_first(end).since(self.totals_of_first(start))
     }
 
     /// Counts `event` in the same period as [`RequestLog::counts`].
     pub(crate) fn attempts(&self, event: AttemptEvent, since: Instant, next: EventId) -> usize {
-        let events = &self.attempts[event as usize];
-        let end = partition_point(events, |it| it.0 < next);
-        end.saturating_sub(partition_point(events, |it| it.1 < since))
+        let occurrences = &self.attempts[event as usize];
+        let start = partition_point(occurrences, |occurrence| occurrence.at < since);
+        let end = partition_point(occurrences, |occurrence| occurrence.record < next);
+        end.saturating_sub(start)
     }
 
     /// Lists the requests that finished before the trace record `next`, newest first.
     pub(crate) fn newest(&self, next: EventId) -> impl Iterator<Item = &FinishedRequest> {
-        self.finished.focus().narrow(..self.before(next)).into_iter().rev()
+        self.finished.focus().narrow(..self.count_before(next)).into_iter().rev()
     }
 
     /// Returns the newest request before the trace record `next` that `count` counts.
     pub(crate) fn last(&self, next: EventId, count: fn(Counts) -> u32) -> Option<&FinishedRequest> {
-        let all = count(self.totals(self.before(next)));
-        let place = partition_point(&self.finished, |request| count(request.totals) < all);
-        self.finished.get(place).filter(|_| all > 0)
+        let total = count(self.totals_of_first(self.count_before(next)));
+        if total == 0 {
+            return None;
+        }
+        // Find the request with which the running total reached its present value.
+        let index = partition_point(&self.finished, |request| count(request.totals) < total);
+        self.finished.get(index)
     }
 
-    fn before(&self, next: EventId) -> usize {
+    /// Returns the indices of the requests that finished at or after the time `since`, but before
+    /// the trace record `next`.
+    fn indices(&self, since: Instant, next: EventId) -> Range<usize> {
+        let end = self.count_before(next);
+        let start = partition_point(&self.finished, |request| request.at < since);
+        start.min(end)..end
+    }
+
+    fn count_before(&self, next: EventId) -> usize {
         partition_point(&self.finished, |request| request.record < next)
     }
 
-    fn totals(&self, first: usize) -> Counts {
-        first.checked_sub(1).map_or_else(Counts::default, |last| self.finished[last].totals)
+    fn totals_of_first(&self, requests: usize) -> Counts {
+        if requests == 0 { Counts::default() } else { self.finished[requests - 1].totals }
     }
 }
 

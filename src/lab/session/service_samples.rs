@@ -12,7 +12,7 @@ use serde::Deserialize;
 use super::track_service_calls::CallMeter;
 use crate::lab::scenario::Scenario;
 use crate::protocols::ProtocolSpec;
-use crate::protocols::mesh::ServiceGraph;
+use crate::protocols::mesh::{ResolvedService, ServiceGraph};
 use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::{
     COLD_CACHE, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING_UP,
@@ -141,36 +141,38 @@ impl Service {
     #[cfg(test)]
     pub fn numbers(&self) -> Vec<u32> {
         let Totals { backlog, dead_lettered, unreplicated_writes, actions } = self.totals;
+        let Service { started, succeeded, failed, within_slo, .. } = *self;
         let (responses, stale) = self.responses;
-        let own = [self.started, self.succeeded, self.failed, responses, stale, self.within_slo];
-        let calls = self
-            .dependencies
-            .iter()
-            .flat_map(|it| [it.in_rotation.into(), it.attempts, it.answered]);
-        let totals = [backlog, dead_lettered, unreplicated_writes, actions];
-        self.instances.map(u32::from).into_iter().chain(own).chain(totals).chain(calls).collect()
+
+        let mut numbers = self.instances.map(u32::from).to_vec();
+        numbers.extend([started, succeeded, failed, responses, stale, within_slo]);
+        numbers.extend([backlog, dead_lettered, unreplicated_writes, actions]);
+        for &Dependency { in_rotation, attempts, answered } in &self.dependencies {
+            numbers.extend([in_rotation.into(), attempts, answered]);
+        }
+        numbers
     }
 
     pub fn from_numbers(numbers: &[u32]) -> Option<Service> {
-        let (instances, rest) = numbers.split_first_chunk()?;
-        let (&[started, succeeded, failed, responses, stale, within_slo], rest) =
-            rest.split_first_chunk()?;
-        let (&[backlog, dead_lettered, unreplicated_writes, actions], rest) =
-            rest.split_first_chunk()?;
-        let dependency = |&[in_rotation, attempts, answered]: &[u32; 3]| Dependency {
-            in_rotation: in_rotation as u16,
-            attempts,
-            answered,
-        };
+        let (instances, numbers) = numbers.split_first_chunk()?;
+        let (traffic, numbers) = numbers.split_first_chunk()?;
+        let (totals, numbers) = numbers.split_first_chunk()?;
+        let (dependencies, _) = numbers.as_chunks();
+
+        let [started, succeeded, failed, responses, stale, within_slo] = *traffic;
+        let [backlog, dead_lettered, unreplicated_writes, actions] = *totals;
+        let dependencies = dependencies.iter().map(|&[in_rotation, attempts, answered]| {
+            Dependency { in_rotation: in_rotation as u16, attempts, answered }
+        });
         Some(Service {
-            instances: instances.map(|it| it as u16),
+            instances: instances.map(|count| count as u16),
             started,
             succeeded,
             failed,
             responses: (responses, stale),
             within_slo,
             totals: Totals { backlog, dead_lettered, unreplicated_writes, actions },
-            dependencies: rest.as_chunks().0.iter().map(dependency).collect(),
+            dependencies: dependencies.collect(),
         })
     }
 }
@@ -227,8 +229,8 @@ impl InstanceState {
         }
     }
 
-    fn observe_event(&mut self, note: &ProtocolEvent) {
-        match *note {
+    fn observe_event(&mut self, event: &ProtocolEvent) {
+        match *event {
             ProtocolEvent::Impaired { by } => _ = self.impairments.insert(by),
             ProtocolEvent::Mended { by } => _ = self.impairments.remove(by),
             ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
@@ -248,6 +250,17 @@ impl InstanceState {
             }
             ProtocolEvent::Instance(InstanceEvent::Published) => self.has_published = true,
             ProtocolEvent::Instance(InstanceEvent::Action { .. }) => self.totals.actions += 1,
+            _ => {}
+        }
+    }
+
+    /// Updates the state from a record of this instance.
+    fn observe(&mut self, event: &EventKind) {
+        match event {
+            EventKind::Booted => *self = InstanceState::default(),
+            EventKind::Life(process_state) => self.is_down = *process_state != ProcessState::Up,
+            EventKind::Noted(event) => self.observe_event(event),
+            EventKind::Call(event) => self.count_message(*event),
             _ => {}
         }
     }
@@ -286,7 +299,8 @@ impl Meter {
     pub fn new(scenario: &Scenario) -> Option<Meter> {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return None };
         let layout = Arc::new(ServiceGraph::new(spec));
-        let members = layout.members().map(|(who, _)| (who, InstanceState::default())).collect();
+        let members =
+            layout.members().map(|(address, _)| (address, InstanceState::default())).collect();
         let current = Sample { services: zeroed_counters(&layout), faults: BTreeSet::new() };
         Some(Meter {
             layout,
@@ -303,34 +317,29 @@ impl Meter {
         while self.next_sample() < record.at {
             self.take_sample();
         }
-        self.calls.observe(|it| self.layout.index_of(it), record);
-        let member = |members| Meter::member(members, record.who);
+        self.calls.observe(|address| self.layout.index_of(address), record);
+
         match &record.what {
-            EventKind::Injected(fault) => _ = self.current.faults.insert(*fault),
-            EventKind::Healed(fault) => _ = self.current.faults.remove(fault),
-            EventKind::Booted => _ = member(&mut self.members).map(std::mem::take),
-            EventKind::Life(process_state) => {
-                _ = member(&mut self.members)
-                    .map(|m| m.is_down = *process_state != ProcessState::Up);
+            EventKind::Injected(fault) => {
+                self.current.faults.insert(*fault);
             }
-            EventKind::Noted(note) => {
-                _ = member(&mut self.members).map(|member| member.observe_event(note));
+            EventKind::Healed(fault) => {
+                self.current.faults.remove(fault);
             }
-            EventKind::Call(event) => {
-                _ = member(&mut self.members).map(|it| it.count_message(*event));
+            EventKind::Booted | EventKind::Life(_) | EventKind::Noted(_) | EventKind::Call(_) => {
+                if let Some(address) = record.who
+                    && let Some(member) = self.members.get_mut(&address)
+                {
+                    member.observe(&record.what);
+                }
             }
-            EventKind::Client(note) => {
-                _ = record.who.and_then(|client| self.count_client_report(client, note));
+            EventKind::Client(report) => {
+                if let Some(client) = record.who {
+                    self.count_client_report(client, report);
+                }
             }
             _ => {}
         }
-    }
-
-    fn member(
-        members: &mut SmallMap<Address, InstanceState>,
-        who: Option<Address>,
-    ) -> Option<&mut InstanceState> {
-        members.get_mut(&who?)
     }
 
     /// Returns the samples up to `now`. Every record up to that time must already have been passed
@@ -350,70 +359,61 @@ impl Meter {
         Instant(self.samples.len() as u64 * PERIOD.0)
     }
 
-    fn count_client_report(&mut self, client: Address, note: &ClientReport) -> Option<()> {
-        let parts = &self.layout.parts;
-        let index = parts.iter().position(|part| part.copies().next() == Some(client))?;
+    fn count_client_report(&mut self, client: Address, report: &ClientReport) {
+        let services = &self.layout.parts;
+        let index = services.iter().position(|service| service.copies().next() == Some(client));
+        let Some(index) = index else { return };
         let counts = &mut self.current.services[index];
-        match *note {
+
+        match *report {
             ClientReport::Called { .. } => counts.started += 1,
             ClientReport::Retried { call, .. } => {
-                counts.failed += u32::from(self.retried.insert((client, call.serial)));
+                let is_first_retry = self.retried.insert((client, call.serial));
+                counts.failed += u32::from(is_first_retry);
             }
             ClientReport::Returned { call, outcome, .. } => {
-                counts.responses.0 += 1;
-                counts.responses.1 += u32::from(outcome == Outcome::OLD);
-                counts.succeeded += u32::from(!self.retried.remove(&(client, call.serial)));
+                let was_retried = self.retried.remove(&(client, call.serial));
+                counts.succeeded += u32::from(!was_retried);
+                let (responses, stale) = &mut counts.responses;
+                *responses += 1;
+                *stale += u32::from(outcome == Outcome::OLD);
             }
             ClientReport::GaveUp { call, .. } => {
-                counts.failed += u32::from(!self.retried.remove(&(client, call.serial)));
+                let was_retried = self.retried.remove(&(client, call.serial));
+                counts.failed += u32::from(!was_retried);
             }
             ClientReport::Saw(attempt) => {
-                let callee = self.layout.of(attempt.node)?;
-                let mut needs = parts[index].needs.iter();
-                let need = needs.position(|need| std::ptr::eq(&raw const parts[*need], callee))?;
-                counts.dependencies[need].attempts += 1;
-                counts.dependencies[need].answered += u32::from(attempt.answered);
+                let Some(callee) = dependency_index(&self.layout, index, attempt.node) else {
+                    return;
+                };
+                counts.dependencies[callee].attempts += 1;
+                counts.dependencies[callee].answered += u32::from(attempt.answered);
                 counts.within_slo += u32::from(attempt.answered && attempt.took <= self.slo);
             }
             ClientReport::Judged { node, healthy, .. } => {
-                let note = if healthy {
-                    ProtocolEvent::Trusts(node)
+                let Some(member) = self.members.get_mut(&client) else { return };
+                if healthy {
+                    member.ejected.remove(&node);
                 } else {
-                    ProtocolEvent::Suspects(node)
-                };
-                self.members.get_mut(&client)?.observe_event(&note);
+                    member.ejected.insert(node);
+                }
             }
             _ => {}
         }
-        Some(())
     }
 
     fn take_sample(&mut self) {
         let mut services =
             std::mem::replace(&mut self.current.services, zeroed_counters(&self.layout));
-        for (service, part) in services.iter_mut().zip(&self.layout.parts) {
-            let members: Vec<&InstanceState> =
-                part.copies().map(|who| &self.members[&who]).collect();
+        for (service, resolved) in services.iter_mut().zip(&self.layout.parts) {
+            let instances: Vec<&InstanceState> =
+                resolved.copies().map(|address| &self.members[&address]).collect();
             service.instances = STATES.map(|state| {
-                members.iter().filter(|member| member.is_in_state(state)).count() as u16
+                instances.iter().filter(|instance| instance.is_in_state(state)).count() as u16
             });
-            let sum = |of: fn(&Totals) -> u32| members.iter().map(|it| of(&it.totals)).sum();
-            service.totals = Totals {
-                backlog: sum(|it| it.backlog),
-                dead_lettered: sum(|it| it.dead_lettered),
-                unreplicated_writes: sum(|it| it.unreplicated_writes),
-                actions: sum(|it| it.actions),
-            };
-            for (dependency, callee) in service.dependencies.iter_mut().zip(&part.needs) {
-                let callee = &self.layout.parts[*callee];
-                let is_used = |node: &Address| members.iter().any(|m| !m.ejected.contains(node));
-                let (used, all) = (callee.copies().filter(is_used).count(), callee.spec.copies);
-                // Count every instance as in rotation if the healthy fraction is below the load
-                // balancer's panic threshold. Below that threshold, callers ignore health checks
-                // and send requests to all instances.
-                let threshold = u64::from(callee.spec.check.keep.as_ppm()) * u64::from(all);
-                let panics = (used as u64) * 1_000_000 < threshold;
-                dependency.in_rotation = if panics { all } else { used as u16 };
+            service.totals = sum_totals(&instances);
+            for (dependency, callee) in service.dependencies.iter_mut().zip(&resolved.needs) {
+                dependency.in_rotation = count_in_rotation(&instances, &self.layout.parts[*callee]);
             }
         }
         self.samples.push_back(Arc::new(Sample { services, faults: self.current.faults.clone() }));
@@ -422,9 +422,45 @@ impl Meter {
 
 /// Returns zeroed counters for every service.
 fn zeroed_counters(layout: &ServiceGraph) -> Vec<Service> {
-    let service = |needs: usize| Service {
-        dependencies: vec![Dependency::default(); needs],
-        ..Service::default()
-    };
-    layout.parts.iter().map(|part| service(part.needs.len())).collect()
+    layout
+        .parts
+        .iter()
+        .map(|service| Service {
+            dependencies: vec![Dependency::default(); service.needs.len()],
+            ..Service::default()
+        })
+        .collect()
+}
+
+/// Returns the position of `instance`'s service among the dependencies of the service `caller`.
+fn dependency_index(layout: &ServiceGraph, caller: usize, instance: Address) -> Option<usize> {
+    let callee = layout.of(instance)?;
+    let mut dependencies = layout.parts[caller].needs.iter();
+    dependencies.position(|index| std::ptr::eq(&raw const layout.parts[*index], callee))
+}
+
+fn sum_totals(instances: &[&InstanceState]) -> Totals {
+    let mut sum = Totals::default();
+    for instance in instances {
+        sum.backlog += instance.totals.backlog;
+        sum.dead_lettered += instance.totals.dead_lettered;
+        sum.unreplicated_writes += instance.totals.unreplicated_writes;
+        sum.actions += instance.totals.actions;
+    }
+    sum
+}
+
+/// Counts the instances of `callee` to which at least one of `callers` still sends requests.
+fn count_in_rotation(callers: &[&InstanceState], callee: &ResolvedService) -> u16 {
+    let is_used =
+        |instance: &Address| callers.iter().any(|caller| !caller.ejected.contains(instance));
+    let used = callee.copies().filter(is_used).count();
+    let all = callee.spec.copies;
+
+    // Count every instance as in rotation if the healthy fraction is below the load balancer's
+    // panic threshold. Below that threshold, callers ignore health checks and send requests to all
+    // instances.
+    let threshold_ppm = u64::from(callee.spec.check.keep.as_ppm());
+    let is_below_threshold = (used as u64) * 1_000_000 < threshold_ppm * u64::from(all);
+    if is_below_threshold { all } else { used as u16 }
 }

@@ -19,13 +19,13 @@ pub(crate) struct SilentStall {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SilentStalls {
     pub periods: Vector<SilentStall>,
-    asked: Instant,
+    last_poll: Instant,
 }
 
 impl SilentStalls {
     /// Returns when the oracles are to be asked next.
     pub(crate) fn due(&self) -> Instant {
-        self.asked + INTERVAL
+        self.last_poll + INTERVAL
     }
 
     /// Asks oracles that have seen the records before `now`, if that is due.
@@ -33,12 +33,15 @@ impl SilentStalls {
         if now < self.due() {
             return;
         }
-        let now = Instant(now.0 - now.0 % INTERVAL.0);
-        let before = std::mem::replace(&mut self.asked, now);
-        for finding in oracles.silent_stalls(now) {
-            match self.periods.iter_mut().rfind(|it| it.finding.property == finding.property) {
-                Some(known) if known.last == before => known.last = now,
-                _ => self.periods.push_back(SilentStall { finding, first: now, last: now }),
+        let poll = Instant(now.0 - now.0 % INTERVAL.0);
+        let previous_poll = std::mem::replace(&mut self.last_poll, poll);
+
+        for finding in oracles.silent_stalls(poll) {
+            let latest =
+                self.periods.iter_mut().rfind(|stall| stall.finding.property == finding.property);
+            match latest {
+                Some(stall) if stall.last == previous_poll => stall.last = poll,
+                _ => self.periods.push_back(SilentStall { finding, first: poll, last: poll }),
             }
         }
     }

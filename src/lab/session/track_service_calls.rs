@@ -42,8 +42,8 @@ impl Counts {
         self.sent += other.sent;
         self.succeeded += other.succeeded;
         self.late += other.late;
-        for (why, count) in &other.failed {
-            *self.failed.entry(*why).or_default() += count;
+        for (reason, count) in &other.failed {
+            *self.failed.entry(*reason).or_default() += count;
         }
     }
 
@@ -64,7 +64,7 @@ impl Counts {
     /// Lists the reasons for failures, most frequent first.
     pub(crate) fn reasons(&self) -> Vec<(CallFailure, u32)> {
         let failed = self.failed.iter().filter(|(_, count)| **count > 0);
-        let mut reasons: Vec<_> = failed.map(|(why, count)| (*why, *count)).collect();
+        let mut reasons: Vec<_> = failed.map(|(reason, count)| (*reason, *count)).collect();
         reasons.order_by_key(|(_, count)| std::cmp::Reverse(*count));
         reasons
     }
@@ -88,25 +88,41 @@ impl CallStats {
     }
 }
 
+/// The counts of one period of length `BUCKET`.
+#[derive(Clone, Debug)]
+struct Bucket {
+    start: Instant,
+    counts: Counts,
+}
+
+/// Identifies an attempt. Those from one caller to one callee are adjacent in this order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct AttemptId {
+    caller: Address,
+    callee: Address,
+    number: u64,
+}
+
 #[derive(Clone, Debug, Default)]
 struct History {
-    buckets: VecDeque<(Instant, Counts)>,
-    /// When each unfinished attempt was sent, by caller, callee and call number.
-    open: BTreeMap<(Address, Address, u64), Instant>,
+    buckets: VecDeque<Bucket>,
+    /// When each unfinished attempt was sent.
+    open: BTreeMap<AttemptId, Instant>,
     last_success: Instant,
 }
 
 impl History {
+    /// Returns the counts of the current bucket. Starting a new bucket drops the expired ones.
     fn bucket(&mut self, now: Instant) -> &mut Counts {
         let start = Instant(now.0 - now.0 % BUCKET.0);
-        if self.buckets.back().is_none_or(|(newest, _)| *newest != start) {
-            self.buckets.retain(|(at, _)| now.since(*at) <= LOW_TRAFFIC_WINDOW);
-            self.buckets.push_back((start, Counts::default()));
+        if self.buckets.back().is_none_or(|newest| newest.start != start) {
+            self.buckets.retain(|bucket| now.since(bucket.start) <= LOW_TRAFFIC_WINDOW);
+            self.buckets.push_back(Bucket { start, counts: Counts::default() });
         }
-        &mut self.buckets.back_mut().expect("a bucket was just added").1
+        &mut self.buckets.back_mut().expect("a bucket was just added").counts
     }
 
-    fn sent(&mut self, attempt: (Address, Address, u64), now: Instant) {
+    fn sent(&mut self, attempt: AttemptId, now: Instant) {
         self.open.insert(attempt, now);
         self.bucket(now).sent += 1;
     }
@@ -116,40 +132,70 @@ impl History {
         self.bucket(now).succeeded += 1;
     }
 
-    fn failed(&mut self, why: CallFailure, now: Instant) {
-        *self.bucket(now).failed.entry(why).or_default() += 1;
+    fn failed(&mut self, reason: CallFailure, now: Instant) {
+        *self.bucket(now).failed.entry(reason).or_default() += 1;
+    }
+
+    /// Closes an attempt whose reply has arrived. An error is counted when the caller reports it.
+    fn replied(&mut self, attempt: AttemptId, is_success: bool, now: Instant) {
+        let was_open = self.open.remove(&attempt).is_some();
+        if !is_success {
+            return;
+        }
+        if was_open {
+            self.succeeded(now);
+        } else {
+            self.bucket(now).late += 1;
+        }
     }
 
     /// Removes the attempt from `caller` to `callee` that just timed out. All attempts between the
     /// two have the same timeout, so this is the oldest open one.
     fn expire(&mut self, caller: Address, callee: Address) {
-        let oldest = self.open.range((caller, callee, 0)..=(caller, callee, u64::MAX)).next();
-        if let Some((&attempt, _)) = oldest {
-            self.open.remove(&attempt);
+        let lowest = AttemptId { caller, callee, number: 0 };
+        let highest = AttemptId { caller, callee, number: u64::MAX };
+        if let Some((&oldest, _)) = self.open.range(lowest..=highest).next() {
+            self.open.remove(&oldest);
         }
     }
 
     /// Returns the call statistics for the recent period. Unanswered attempts older than `timeout`
     /// are ignored, because their caller has cancelled them.
     fn recent(&self, now: Instant, timeout: Span) -> CallStats {
-        let sum = |window: Span| {
-            let mut counts = Counts::default();
-            let recent = self.buckets.iter().filter(|(at, _)| now.since(*at) < window);
-            recent.for_each(|(_, bucket)| counts.add(bucket));
-            let first = (now.0 / BUCKET.0 + 1).saturating_sub(window.0 / BUCKET.0) * BUCKET.0;
-            (counts, now.since(Instant(first)))
-        };
-        let rare =
-            Some(sum(LOW_TRAFFIC_WINDOW)).filter(|(it, _)| it.sent.max(it.failures()) <= RARE_MAX);
-        let usual = sum(WINDOW);
-        let (counts, period) = match rare {
-            Some(rare) if usual.0.failed_percent().is_none() => rare,
-            _ => usual,
-        };
-        let ages = || self.open.values().map(|at| now.since(*at)).filter(|age| *age <= timeout);
+        let mut stats = self.sum(now, WINDOW);
+        let has_finished_attempts = stats.counts.failed_percent().is_some();
+        if !has_finished_attempts {
+            let longer = self.sum(now, LOW_TRAFFIC_WINDOW);
+            let is_low_traffic = longer.counts.sent.max(longer.counts.failures()) <= RARE_MAX;
+            if is_low_traffic {
+                stats = longer;
+            }
+        }
+        stats.stalled = self.stalled_attempts(now, timeout);
+        stats
+    }
+
+    /// Adds up the buckets that began within the last `window`. Leaves `stalled` at 0.
+    fn sum(&self, now: Instant, window: Span) -> CallStats {
+        let mut counts = Counts::default();
+        for bucket in &self.buckets {
+            if now.since(bucket.start) < window {
+                counts.add(&bucket.counts);
+            }
+        }
+
+        let buckets_so_far = now.0 / BUCKET.0 + 1;
+        let first_bucket = buckets_so_far.saturating_sub(window.0 / BUCKET.0);
+        let period = now.since(Instant(first_bucket * BUCKET.0));
+        CallStats { counts, period, stalled: 0 }
+    }
+
+    /// Counts the attempts that await a response, if the calls are stalled. Otherwise returns 0.
+    fn stalled_attempts(&self, now: Instant, timeout: Span) -> usize {
+        let ages = self.open.values().map(|sent| now.since(*sent)).filter(|age| *age <= timeout);
         let is_stalled = now.since(self.last_success) > STALL_THRESHOLD
-            && ages().any(|age| age > STALL_THRESHOLD);
-        CallStats { counts, period, stalled: if is_stalled { ages().count() } else { 0 } }
+            && ages.clone().any(|age| age > STALL_THRESHOLD);
+        if is_stalled { ages.count() } else { 0 }
     }
 }
 
@@ -182,75 +228,90 @@ pub(crate) struct CallMeter {
 }
 
 impl CallMeter {
+    /// Updates the statistics from a record. `index_of` returns the index of an address's service.
+    /// Callers can ignore the result, which only lets `?` skip an unknown address or edge.
     pub(crate) fn observe(
         &mut self,
         index_of: impl Fn(Address) -> Option<usize>,
         record: &Record,
     ) -> Option<()> {
-        let (who, now) = (record.who?, record.at);
-        let service = index_of(who)?;
-        let edge = |callee: Address| Some((service, index_of(callee)?));
+        let address = record.who?;
+        let now = record.at;
+        let service_index = index_of(address)?;
+        let edge_to = |callee: Address| Some((service_index, index_of(callee)?));
+
         match (&record.what, record.what.call_leg()) {
-            (_, Some(CallLeg::Request(to, call))) => {
-                self.edges.entry(edge(to)?).or_default().sent((who, to, call), now);
+            (_, Some(CallLeg::Request(callee, number))) => {
+                let history = self.edges.entry(edge_to(callee)?).or_default();
+                history.sent(AttemptId { caller: address, callee, number }, now);
             }
-            (EventKind::Delivered { detail, .. }, Some(CallLeg::Response(from, call))) => {
-                let history = self.edges.get_mut(&edge(from)?)?;
-                let was_open = history.open.remove(&(who, from, call)).is_some();
-                match (*detail.kind == RESPONSE, was_open) {
-                    (true, true) => history.succeeded(now),
-                    (true, false) => history.bucket(now).late += 1,
-                    (false, _) => {}
-                }
+            (EventKind::Delivered { detail, .. }, Some(CallLeg::Response(callee, number))) => {
+                let history = self.edges.get_mut(&edge_to(callee)?)?;
+                let is_success = *detail.kind == RESPONSE;
+                history.replied(AttemptId { caller: address, callee, number }, is_success, now);
             }
             (EventKind::Call(CallEvent::Failed { service, instance, why }), _) => {
-                let history = self.edges.entry(edge(instance.unwrap_or(*service))?).or_default();
+                let callee = instance.unwrap_or(*service);
+                let history = self.edges.entry(edge_to(callee)?).or_default();
                 history.failed(*why, now);
                 if matches!(why, CallFailure::Timeout | CallFailure::Deadline) {
-                    history.expire(who, (*instance)?);
+                    history.expire(address, (*instance)?);
                 }
             }
-            (
-                EventKind::Call(
-                    CallEvent::Enqueued { backlog } | CallEvent::Acknowledged { backlog, .. },
-                ),
-                _,
-            ) => self.instances.entry(who).or_default().backlog = *backlog,
-            (EventKind::Call(CallEvent::DeadLettered), _) => {
-                let backlog = &mut self.instances.entry(who).or_default().backlog;
-                *backlog = backlog.saturating_sub(1);
+            (EventKind::Call(event), _) => self.update_backlog(address, *event),
+            (EventKind::Client(ClientReport::Saw(attempt)), _) if attempt.answered => {
+                let history = self.edges.get_mut(&edge_to(attempt.node)?)?;
+                history.succeeded(now);
             }
-            (EventKind::Client(ClientReport::Saw(sample)), _) if sample.answered => {
-                self.edges.get_mut(&edge(sample.node)?)?.succeeded(now);
-            }
-            (EventKind::Client(report), _) => self.count_request(service, report, now),
+            (EventKind::Client(report), _) => self.count_request(service_index, report, now),
             (EventKind::Noted(ProtocolEvent::Instance(event)), _) => {
-                self.update_instance(who, *event);
+                self.update_instance(address, *event);
             }
             (EventKind::Life(ProcessState::Down), _) => {
-                self.forget_attempts(who);
-                self.instances.entry(who).or_default().phase = Phase::Running;
+                self.forget_attempts(address);
+                self.instances.entry(address).or_default().phase = Phase::Running;
             }
             _ => {}
         }
         Some(())
     }
 
+    fn update_backlog(&mut self, queue: Address, event: CallEvent) {
+        match event {
+            CallEvent::Enqueued { backlog } | CallEvent::Acknowledged { backlog, .. } => {
+                self.instances.entry(queue).or_default().backlog = backlog;
+            }
+            CallEvent::DeadLettered => {
+                let instance = self.instances.entry(queue).or_default();
+                instance.backlog = instance.backlog.saturating_sub(1);
+            }
+            _ => {}
+        }
+    }
+
     fn count_request(&mut self, source: usize, report: &ClientReport, now: Instant) {
         let history = self.sources.entry(source).or_default();
         let Some(call) = report.call() else { return };
-        let request = (call.client, call.client, u64::from(call.serial));
+        // A request can have attempts at several instances, so the client also stands in as callee.
+        let request =
+            AttemptId { caller: call.client, callee: call.client, number: u64::from(call.serial) };
+
         match report {
-            ClientReport::Called { .. } => return history.sent(request, now),
-            ClientReport::Returned { .. } => history.succeeded(now),
-            ClientReport::GaveUp { .. } => history.failed(CallFailure::Error, now),
-            _ => return,
+            ClientReport::Called { .. } => history.sent(request, now),
+            ClientReport::Returned { .. } => {
+                history.succeeded(now);
+                history.open.remove(&request);
+            }
+            ClientReport::GaveUp { .. } => {
+                history.failed(CallFailure::Error, now);
+                history.open.remove(&request);
+            }
+            _ => {}
         }
-        history.open.remove(&request);
     }
 
-    fn update_instance(&mut self, who: Address, event: InstanceEvent) {
-        let instance = self.instances.entry(who).or_default();
+    fn update_instance(&mut self, address: Address, event: InstanceEvent) {
+        let instance = self.instances.entry(address).or_default();
         match event {
             InstanceEvent::Standby => instance.phase = Phase::Standby,
             InstanceEvent::Added { .. } | InstanceEvent::Starting => {
@@ -259,7 +320,7 @@ impl CallMeter {
             InstanceEvent::Started => instance.phase = Phase::Running,
             InstanceEvent::Restarted(_) => {
                 instance.restarts += 1;
-                self.forget_attempts(who);
+                self.forget_attempts(address);
             }
             _ => {}
         }
@@ -267,7 +328,7 @@ impl CallMeter {
 
     fn forget_attempts(&mut self, caller: Address) {
         for history in self.edges.values_mut() {
-            history.open.retain(|attempt, _| attempt.0 != caller);
+            history.open.retain(|attempt, _| attempt.caller != caller);
         }
     }
 
@@ -280,7 +341,10 @@ impl CallMeter {
     /// Returns statistics on the recent requests of a traffic source (a group of clients). Every
     /// failed request counts as an error, whatever the cause.
     pub(crate) fn source(&self, source: usize, now: Instant) -> CallStats {
-        self.sources.get(&source).map(|it| it.recent(now, Span::LONGEST)).unwrap_or_default()
+        self.sources
+            .get(&source)
+            .map(|history| history.recent(now, Span::LONGEST))
+            .unwrap_or_default()
     }
 
     pub(crate) fn instance(&self, who: Address) -> Instance {
