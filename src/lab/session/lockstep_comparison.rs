@@ -76,8 +76,9 @@ impl ComparisonRun {
     /// `run` have been evicted from memory, starts a replay of `run` to regenerate them.
     #[must_use]
     pub fn beside(self, run: &Session) -> ComparisonRun {
-        let forgets = run.memory_begins() > EventId(0);
-        let primary_replay = forgets.then(|| Box::new(run.replanned(run.journal().to_vec())));
+        let has_evicted_records = run.memory_begins() > EventId(0);
+        let primary_replay =
+            has_evicted_records.then(|| Box::new(run.replanned(run.journal().to_vec())));
         ComparisonRun { primary_replay, ..self }
     }
 
@@ -88,34 +89,40 @@ impl ComparisonRun {
         if clock < self.session.clock() {
             self.session.seek(Seek::Time(clock));
         }
-        let mut arrived = self.session.advance_to(clock, moves_max);
-        let Some(again) = &mut self.primary_replay else {
+        let has_arrived = self.session.advance_to(clock, moves_max);
+
+        let Some(replay) = &mut self.primary_replay else {
             self.shared.compare_new_records([run, &self.session]);
-            return arrived;
+            return has_arrived;
         };
-        arrived &= again.advance_to(self.session.clock(), moves_max);
-        self.shared.compare_new_records([again, &self.session]);
-        if arrived || self.shared.parting.is_some() {
+        let has_replay_arrived = replay.advance_to(self.session.clock(), moves_max);
+        self.shared.compare_new_records([replay, &self.session]);
+
+        let have_both_arrived = has_arrived && has_replay_arrived;
+        if have_both_arrived || self.shared.parting.is_some() {
             self.primary_replay = None;
         }
-        arrived
+        have_both_arrived
     }
 
-    /// Finds the newest fault that has hit other nodes here than in `run`, and lists those nodes.
-    /// Of the faults that are healed, only the run's latest counts.
-    pub(crate) fn retargeted(&self, run: &Session) -> Option<(FaultId, Vec<Address>)> {
-        if self.session.clock() != run.clock() {
+    /// Finds the newest fault that has hit other nodes in this run than in `primary`, and lists
+    /// those nodes. A healed fault counts only if it is the latest fault of `primary`.
+    pub(crate) fn retargeted(&self, primary: &Session) -> Option<(FaultId, Vec<Address>)> {
+        if self.session.clock() != primary.clock() {
             return None;
         }
-        let theirs = self.session.faults();
-        for (age, (fault, status)) in run.faults().into_iter().rev().enumerate() {
-            let is_shared = theirs.iter().any(|(other, _)| other.id == fault.id);
-            if !is_shared || age > 0 && status == FaultStatus::Healed {
+
+        let comparison_faults = self.session.faults();
+        for (age, (fault, status)) in primary.faults().into_iter().rev().enumerate() {
+            let is_shared = comparison_faults.iter().any(|(other, _)| other.id == fault.id);
+            let is_superseded = age > 0 && status == FaultStatus::Healed;
+            if !is_shared || is_superseded {
                 continue;
             }
-            let hit = targets(&self.session, fault.id);
-            if named(&self.session, &hit) != named(run, &targets(run, fault.id)) {
-                return Some((fault.id, hit));
+            let comparison_targets = targets(&self.session, fault.id);
+            let primary_targets = targets(primary, fault.id);
+            if names_of(&self.session, &comparison_targets) != names_of(primary, &primary_targets) {
+                return Some((fault.id, comparison_targets));
             }
         }
         None
@@ -126,10 +133,24 @@ fn targets(session: &Session, fault: FaultId) -> Vec<Address> {
     session.fault_history(fault).targets.into_iter().map(|(_, node)| node).collect()
 }
 
-/// In a service graph, an instance keeps its name when a change shifts its address.
-fn named(session: &Session, nodes: &[Address]) -> BTreeSet<String> {
+/// Returns the names of nodes. In a service graph, an instance keeps its name when a change shifts
+/// its address.
+fn names_of(session: &Session, nodes: &[Address]) -> BTreeSet<String> {
     let names = Names::of(session.scenario());
     nodes.iter().map(|node| names.tell(&node.to_string())).collect()
+}
+
+impl Divergence {
+    /// Describes the divergence of two runs whose next records differ. Returns `None` if neither
+    /// has a next record.
+    fn between(next_records: [Option<&Record>; 2]) -> Option<Divergence> {
+        let at = next_records.iter().flatten().map(|record| record.at).min()?;
+        let records = next_records.map(|next| match next {
+            Some(record) if record.at == at => Some(record.id),
+            _ => None,
+        });
+        Some(Divergence { at, records })
+    }
 }
 
 impl Shared {
@@ -143,20 +164,15 @@ impl Shared {
     fn compare_new_records(&mut self, runs: [&Session; 2]) {
         let until = runs[0].clock().min(runs[1].clock());
         while self.parting.is_none() {
-            let found = [0, 1].map(|k| self.next_observed(k, runs[k], until));
-            let [one, other] = found;
+            let one = self.next_observed(0, runs[0], until);
+            let other = self.next_observed(1, runs[1], until);
             match (one, other) {
                 (None, None) => return,
                 (Some(one), Some(other)) if is_same(one, other) => {
                     self.events += u32::from(one.at >= self.since);
                     self.next = [one.id, other.id].map(|id| EventId(id.0 + 1));
                 }
-                _ => {
-                    let at = found.iter().flatten().map(|record| record.at).min();
-                    let at = at.unwrap_or(until);
-                    let records = found.map(|record| record.filter(|r| r.at == at).map(|r| r.id));
-                    self.parting = Some(Divergence { at, records });
-                }
+                _ => self.parting = Divergence::between([one, other]),
             }
         }
     }

@@ -5,10 +5,11 @@
 
 use super::scenario_variant::as_written;
 use crate::faults::{FaultSpec, Target};
+use crate::lab::scenario::PlannedFault;
 use crate::lab::scenario::build_simulation::locations_and_versions;
 use crate::lab::scenario::script::BY_HAND;
 use crate::lab::{Names, Scenario, Session};
-use crate::sim::{Address, Domain, Span};
+use crate::sim::{Address, Domain, FaultId, Span};
 
 /// Returns the scenario to which a change is applied. It is [`as_written`], except that each
 /// correlated fault names the first node of the domain that it has hit.
@@ -18,43 +19,56 @@ pub(crate) fn for_rerun(session: &Session) -> Scenario {
     if scenario.services().is_some() {
         return scenario;
     }
+
     let ids = scenario.fault_ids();
     for (planned, id) in scenario.faults.iter_mut().zip(ids) {
-        let FaultSpec::Correlated { domain, of: Some(of), .. } = planned.fault.inner() else {
-            continue;
-        };
-        let hit = session.targets_of(id).unwrap_or_default();
-        if matches!(of, Target::Nodes(_)) || hit.is_empty() {
-            continue;
-        }
-        let Some(first) = first_of_domain(session.scenario(), *domain, of, hit) else { continue };
-        if planned.fault.inner() == &planned.fault
-            && let Some((_, applied)) = session.fault_history(id).applied
-            && applied.0 > planned.at.0
-        {
-            // The fault waited for a leader. Inputs come before the events of their instant.
-            planned.at = Span(applied.0 + 1);
-        }
-        planned.fault = planned.fault.clone().aimed(|_| Some(Target::Node(first)));
+        pin_to_hit_domain(&session, planned, id);
     }
     scenario
 }
 
-/// Returns the lowest node of the domain that `of` has selected, given the nodes that were `hit`.
+/// Makes a correlated fault name the first node of the domain that it has hit in `session`. Leaves
+/// any other fault alone.
+fn pin_to_hit_domain(session: &Session, planned: &mut PlannedFault, id: FaultId) {
+    let FaultSpec::Correlated { domain, of: Some(target), .. } = planned.fault.inner() else {
+        return;
+    };
+    let hit = session.targets_of(id).unwrap_or_default();
+    if matches!(target, Target::Nodes(_)) || hit.is_empty() {
+        return;
+    }
+    let Some(first) = first_of_domain(session.scenario(), *domain, target, hit) else { return };
+
+    let has_trigger = planned.fault.inner() != &planned.fault;
+    if !has_trigger
+        && let Some((_, applied_at)) = session.fault_history(id).applied
+        && applied_at.0 > planned.at.0
+    {
+        // The fault waited for a leader. Inputs come before the events of their instant.
+        planned.at = Span(applied_at.0 + 1);
+    }
+    planned.fault = planned.fault.clone().aimed(|_| Some(Target::Node(first)));
+}
+
+/// Returns the lowest node of the domain that `target` has selected, given the nodes it has `hit`.
 fn first_of_domain(
     scenario: &Scenario,
     domain: Domain,
-    of: &Target,
+    target: &Target,
     hit: &[Address],
 ) -> Option<Address> {
     let places = locations_and_versions(scenario);
-    let name = |node: &Address| places.get(node.index()).map(|place| place.name(domain));
+    let domain_of = |node: &Address| places.get(node.index()).map(|place| place.name(domain));
     let mut nodes = (1..=scenario.nodes).map(Address::Node);
-    let member = if let Target::Node(node) = of { node } else { hit.first()? };
-    // The targets of a partition are its smaller side, which may be all the other domains.
-    if matches!(of, Target::Node(_)) || hit.iter().all(|node| name(node) == name(member)) {
-        nodes.find(|node| name(node) == name(member))
+
+    if let Target::Node(member) = target {
+        return nodes.find(|node| domain_of(node) == domain_of(member));
+    }
+    let hit_domain = domain_of(hit.first()?);
+    if hit.iter().all(|node| domain_of(node) == hit_domain) {
+        nodes.find(|node| domain_of(node) == hit_domain)
     } else {
+        // The targets of a partition are its smaller side, which may be all the other domains.
         nodes.find(|node| !hit.contains(node))
     }
 }
@@ -80,11 +94,11 @@ fn keep_domain(before: &Scenario, changed: &Scenario, fault: &mut FaultSpec) {
         FaultSpec::After { fault, .. } => keep_domain(before, changed, fault),
         FaultSpec::Correlated { domain, name, of, .. } => {
             let Some(Target::Node(node)) = *of else { return };
-            let Some(former) = before.domain_of(node, *domain) else { return };
+            let Some(former_domain) = before.domain_of(node, *domain) else { return };
             let places = locations_and_versions(changed);
-            let exists = places.iter().any(|place| place.name(*domain) == former);
-            if exists && changed.domain_of(node, *domain).as_ref() != Some(&former) {
-                *name = Some(former);
+            let still_exists = places.iter().any(|place| place.name(*domain) == former_domain);
+            if still_exists && changed.domain_of(node, *domain).as_ref() != Some(&former_domain) {
+                *name = Some(former_domain);
                 *of = None;
             }
         }
@@ -96,6 +110,7 @@ fn keep_domain(before: &Scenario, changed: &Scenario, fault: &mut FaultSpec) {
 fn first_instance(before: &Scenario, changed: &Scenario, target: &Target) -> Option<Target> {
     let Target::Named(names) = target else { return None };
     let [name] = &names[..] else { return None };
-    let count = |scenario| Names::of(scenario).find(name).len();
-    (count(before) == 1 && count(changed) > 1).then(|| Target::Named(vec![format!("{name}.1")]))
+    let instances = |scenario| Names::of(scenario).find(name).len();
+    let has_multiplied = instances(before) == 1 && instances(changed) > 1;
+    has_multiplied.then(|| Target::Named(vec![format!("{name}.1")]))
 }

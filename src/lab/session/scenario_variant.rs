@@ -4,12 +4,11 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::command::Origin;
+use super::command::{Fault, Origin};
 use super::same_targets;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::RUN_MAX;
-use crate::lab::scenario::script::port;
-use crate::lab::scenario::script::{BY_HAND, Line};
+use crate::lab::scenario::script::{BY_HAND, Line, port};
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::scenario::{
     PlannedFault, PlannedSwitch, Scenario, TopologySpec, build_simulation, overrides,
@@ -18,13 +17,12 @@ use crate::lab::scenario::{
 use crate::lab::{CustomProtocol, Names, RunCommand, Session};
 use crate::mechanisms::catalogue::{clients, data_integrity, monitoring, overload};
 use crate::mechanisms::{Mechanism, setting_title};
-use crate::protocols::common::fault_bounds::{Bound, bound};
+use crate::protocols::common::fault_bounds::bound;
 use crate::protocols::{PROTOCOLS, ProtocolSpec};
-use crate::sim::collections::SmallMap;
-use crate::sim::collections::Sort;
+use crate::sim::collections::{SmallMap, Sort};
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::script::{Sentence, directive};
-use crate::sim::{Domain, Input, Span};
+use crate::sim::{Domain, FaultId, Input, Span};
 use crate::{mechanisms, protocols};
 
 /// Maximum number of extra nodes to try when searching for a cluster that tolerates more faults.
@@ -58,8 +56,8 @@ impl Change {
     /// Returns the changed scenario, or `None` if the change is invalid or has no effect.
     pub fn apply(&self, scenario: &Scenario) -> Option<Scenario> {
         // Drop the scenario's expected results, because they may not hold after the change.
-        let written = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };
-        let mut changed = written.clone();
+        let original = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };
+        let mut changed = original.clone();
         match self {
             Change::Switch { switch, on } => {
                 changed.switches.retain(|planned| planned.switch != *switch);
@@ -67,23 +65,7 @@ impl Change {
                     PlannedSwitch { at: Span::ZERO, switch: (*switch).to_owned(), on: *on };
                 changed.switches.insert(0, planned);
             }
-            Change::Majorities if has_majorities(scenario) => return None,
-            Change::Majorities => match &mut changed.protocol {
-                ProtocolSpec::Paxos(spec) => {
-                    (spec.prepare_quorum, spec.accept_quorum) = (None, None);
-                    spec.disjoint_quorums = false;
-                }
-                ProtocolSpec::MultiPaxos(spec) => {
-                    (spec.prepare_quorum, spec.accept_quorum) = (None, None);
-                    spec.disjoint_quorums = false;
-                }
-                ProtocolSpec::QuorumStore(spec) => {
-                    // Reset the quorum sizes to majorities, and disable sloppy quorums. A sloppy
-                    // quorum may use substitute nodes, so two of them need not intersect.
-                    (spec.read, spec.write, spec.sloppy) = (None, None, false);
-                }
-                _ => return None,
-            },
+            Change::Majorities => changed.protocol = with_majorities(scenario)?,
             Change::Spread => changed.topology = TopologySpec::Spread { zones: zones(scenario)? },
             Change::Nodes(nodes) => changed.nodes = *nodes,
             Change::Setting(text) => changed = with_settings(&changed, text).ok()?,
@@ -94,10 +76,11 @@ impl Change {
                 changed.switches.clear();
             }
         }
-        if changed == written || changed.check().is_err() {
+
+        if changed == original || changed.check().is_err() {
             return None;
         }
-        same_targets::keep(&written, &mut changed);
+        same_targets::keep(&original, &mut changed);
         Some(changed)
     }
 
@@ -111,12 +94,14 @@ impl Change {
         seed: u64,
     ) -> Option<Session> {
         if let Change::Algorithm(_) = self {
-            let changed = self.apply(&Scenario { switches: Vec::new(), ..scenario.clone() })?;
+            let without_switches = Scenario { switches: Vec::new(), ..scenario.clone() };
+            let changed = self.apply(&without_switches)?;
             let mut changed = port::adapt(scenario, changed, seed)?;
             carry_switches(scenario, &mut changed);
             return Some(Session::start(retitled(changed), None, seed));
         }
-        Some(Session::start(retitled(self.apply(scenario)?), custom.cloned(), seed))
+        let changed = self.apply(scenario)?;
+        Some(Session::start(retitled(changed), custom.cloned(), seed))
     }
 
     /// Returns whether this change can affect the session's run. It is `false` only for a change of
@@ -135,34 +120,25 @@ impl Change {
                 resolve_service_graph::candidate_mitigations(spec).into_iter().map(Change::Setting);
             return settings.filter(|change| change.apply(scenario).is_some()).collect();
         }
-        let toggled = switches.iter().map(|(switch, on)| Change::Switch { switch, on: !on });
-        let tolerance = |nodes| {
-            let Bound { down, liars } = bound(&scenario.protocol, nodes);
-            (down, liars)
-        };
-        // The next size that tolerates another crash need not tolerate another Byzantine node.
-        let (larger, now) =
-            (scenario.nodes + 1..=scenario.nodes + MORE_NODES_MAX, tolerance(scenario.nodes));
-        let more = [
-            larger.clone().find(|nodes| tolerance(*nodes).0 > now.0),
-            larger.clone().find(|nodes| tolerance(*nodes).1 > now.1),
-        ];
-        let more: BTreeSet<u16> = more.into_iter().flatten().collect();
-        toggled
+
+        let toggles = switches.iter().map(|(switch, on)| Change::Switch { switch, on: !on });
+        let larger_clusters = more_tolerant_sizes(scenario).into_iter().map(Change::Nodes);
+        toggles
             .chain([Change::Majorities, Change::Spread])
-            .chain(more.into_iter().map(Change::Nodes))
+            .chain(larger_clusters)
             .filter(|change| change.apply(scenario).is_some())
             .collect()
     }
 
     /// Lists the other linearizable protocols that could run this scenario.
     pub fn algorithms(scenario: &Scenario) -> Vec<Change> {
-        let here = scenario.protocol.entry();
-        let serves = |entry: &&&protocols::Entry| {
-            entry.name != here.name && entry.judged.contains(&"linearizable")
-        };
-        let others = PROTOCOLS.iter().filter(serves).map(|entry| Change::Algorithm(entry.name));
-        others.filter(|change| change.apply(scenario).is_some()).collect()
+        let current = scenario.protocol.entry();
+        PROTOCOLS
+            .iter()
+            .filter(|entry| entry.name != current.name && entry.judged.contains(&"linearizable"))
+            .map(|entry| Change::Algorithm(entry.name))
+            .filter(|change| change.apply(scenario).is_some())
+            .collect()
     }
 
     /// Returns how far this change is from the protocol's core logic: 1 if it toggles a client or
@@ -170,7 +146,8 @@ impl Change {
     /// otherwise.
     pub fn distance(&self) -> u8 {
         let Change::Switch { switch, .. } = self else { return 0 };
-        let is_in = |these: &[Mechanism]| these.iter().any(|m| m.switch == Some(*switch));
+        let is_in =
+            |group: &[Mechanism]| group.iter().any(|mechanism| mechanism.switch == Some(*switch));
         if is_in(&data_integrity::INTEGRITY) || is_in(&monitoring::OBSERVERS) {
             2
         } else {
@@ -232,32 +209,24 @@ impl Change {
 
     /// Writes the change in the syntax of `--set`, if it can be made that way.
     pub(crate) fn settings(&self, scenario: &Scenario) -> Option<String> {
-        Some(match self {
-            Change::Switch { switch, on } => format!("{switch}={on}"),
-            Change::Nodes(nodes) => format!("nodes={nodes}"),
-            Change::Setting(text) => text.clone(),
-            Change::Majorities if matches!(scenario.protocol, ProtocolSpec::QuorumStore(_)) => {
-                let majority = scenario.nodes / 2 + 1;
-                let sloppy =
-                    matches!(&scenario.protocol, ProtocolSpec::QuorumStore(it) if it.sloppy);
-                let strict = if sloppy { ", sloppy=false" } else { "" };
-                format!("read={majority}, write={majority}{strict}")
-            }
-            Change::Majorities => {
-                let strict =
-                    if quorums_intersect(scenario) { "" } else { ", disjoint_quorums=false" };
-                format!("prepare_quorum=None, accept_quorum=None{strict}")
-            }
-            Change::Spread => format!("topology=Spread(zones: {:?})", zones(scenario)?),
-            Change::Algorithm(_) => return None,
-        })
+        match self {
+            Change::Switch { switch, on } => Some(format!("{switch}={on}")),
+            Change::Nodes(nodes) => Some(format!("nodes={nodes}")),
+            Change::Setting(text) => Some(text.clone()),
+            Change::Majorities => Some(majority_settings(scenario)),
+            Change::Spread => Some(format!("topology=Spread(zones: {:?})", zones(scenario)?)),
+            Change::Algorithm(_) => None,
+        }
     }
 
     /// Returns the name of the setting that the change modifies, without its value, so that changes
     /// to the same setting can be grouped.
     pub(crate) fn setting_name(&self) -> String {
         match self {
-            Change::Setting(text) => overrides::parts(text).map_or(&**text, |it| it.0).to_owned(),
+            Change::Setting(text) => match overrides::parts(text) {
+                Ok((name, _)) => name.to_owned(),
+                Err(_) => text.clone(),
+            },
             other => other.id(),
         }
     }
@@ -273,8 +242,8 @@ impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Change::Switch { switch, on } => {
-                let how = if *on { "on" } else { "off" };
-                write!(f, "{} {how}", setting_title(switch))
+                let state = if *on { "on" } else { "off" };
+                write!(f, "{} {state}", setting_title(switch))
             }
             Change::Majorities => f.write_str("majority quorums"),
             Change::Spread => f.write_str("nodes spread over three zones"),
@@ -285,24 +254,39 @@ impl fmt::Display for Change {
     }
 }
 
+/// Returns the smallest cluster size that tolerates another crash, and the smallest that tolerates
+/// another Byzantine node. They need not be the same.
+fn more_tolerant_sizes(scenario: &Scenario) -> BTreeSet<u16> {
+    let bound_with = |nodes| bound(&scenario.protocol, nodes);
+    let current = bound_with(scenario.nodes);
+    let larger = scenario.nodes + 1..=scenario.nodes + MORE_NODES_MAX;
+    let for_crashes = larger.clone().find(|nodes| bound_with(*nodes).down > current.down);
+    let for_byzantine = larger.clone().find(|nodes| bound_with(*nodes).liars > current.liars);
+    [for_crashes, for_byzantine].into_iter().flatten().collect()
+}
+
 /// Gives a scenario with another protocol the switches that are not the former protocol's own, such
 /// as those of the clients and the capacity limit of an overload.
 fn carry_switches(former: &Scenario, changed: &mut Scenario) {
     if former.switches.is_empty() {
         return;
     }
-    let own = build_simulation::own_switches(former);
+    let former_protocol_switches = build_simulation::own_switches(former);
     let (limits, others): (Vec<_>, Vec<_>) =
         former.switches.iter().cloned().partition(|planned| planned.switch == CAPACITY_LIMIT);
-    // The overload protections exist only with the limit.
+
+    // The overload protections exist only with the limit, so it has to come first.
     if changed.has_unlimited_capacity() {
         changed.switches.extend(limits);
     }
+
     let mut shared = build_simulation::switches(changed);
-    shared.retain(|switch| !own.contains(switch));
-    changed
-        .switches
-        .extend(others.into_iter().filter(|planned| shared.contains(&&*planned.switch)));
+    shared.retain(|switch| !former_protocol_switches.contains(switch));
+    for planned in others {
+        if shared.contains(&planned.switch.as_str()) {
+            changed.switches.push(planned);
+        }
+    }
 }
 
 /// Replaces a title that a change may have made false, such as "Five Raft nodes". A textbook moment
@@ -314,21 +298,68 @@ pub(crate) fn retitled(scenario: Scenario) -> Scenario {
     Scenario { title: scenario.neutral_title(), ..scenario }
 }
 
+const fn majority(scenario: &Scenario) -> u16 {
+    scenario.nodes / 2 + 1
+}
+
+/// Returns the scenario's protocol with majority quorums. Returns `None` if it already has them, or
+/// if its quorum sizes are not configurable.
+fn with_majorities(scenario: &Scenario) -> Option<ProtocolSpec> {
+    if has_majorities(scenario) {
+        return None;
+    }
+    let mut protocol = scenario.protocol.clone();
+    match &mut protocol {
+        ProtocolSpec::Paxos(spec) => {
+            spec.prepare_quorum = None;
+            spec.accept_quorum = None;
+            spec.disjoint_quorums = false;
+        }
+        ProtocolSpec::MultiPaxos(spec) => {
+            spec.prepare_quorum = None;
+            spec.accept_quorum = None;
+            spec.disjoint_quorums = false;
+        }
+        ProtocolSpec::QuorumStore(spec) => {
+            spec.read = None;
+            spec.write = None;
+            // A sloppy quorum may use substitute nodes, so two of them need not intersect.
+            spec.sloppy = false;
+        }
+        _ => return None,
+    }
+    Some(protocol)
+}
+
+/// Writes the change to majority quorums in the syntax of `--set`.
+fn majority_settings(scenario: &Scenario) -> String {
+    if let ProtocolSpec::QuorumStore(spec) = &scenario.protocol {
+        let size = majority(scenario);
+        let strict = if spec.sloppy { ", sloppy=false" } else { "" };
+        return format!("read={size}, write={size}{strict}");
+    }
+    let strict = if quorums_intersect(scenario) { "" } else { ", disjoint_quorums=false" };
+    format!("prepare_quorum=None, accept_quorum=None{strict}")
+}
+
 /// Returns whether the scenario's protocol has configurable quorum sizes that are all set to a
 /// majority of the nodes.
 fn has_majorities(scenario: &Scenario) -> bool {
-    let majority = scenario.nodes / 2 + 1;
-    let are = |sizes: [Option<u16>; 2]| sizes.iter().flatten().all(|size| *size == majority);
+    let is_majority = |size: Option<u16>| size.is_none_or(|size| size == majority(scenario));
     match &scenario.protocol {
         ProtocolSpec::Paxos(spec) => {
-            are([spec.prepare_quorum, spec.accept_quorum]) && !spec.disjoint_quorums
+            is_majority(spec.prepare_quorum)
+                && is_majority(spec.accept_quorum)
+                && !spec.disjoint_quorums
         }
         ProtocolSpec::MultiPaxos(spec) => {
-            are([spec.prepare_quorum, spec.accept_quorum]) && !spec.disjoint_quorums
+            is_majority(spec.prepare_quorum)
+                && is_majority(spec.accept_quorum)
+                && !spec.disjoint_quorums
         }
         // For a quorum store, compare only the read and write quorum sizes. Ignore `spec.sloppy`,
         // because turning sloppy quorums off is suggested as a change of its own.
-        ProtocolSpec::QuorumStore(spec) => are([spec.read, spec.write]),
+        ProtocolSpec::QuorumStore(spec) => is_majority(spec.read) && is_majority(spec.write),
         _ => false,
     }
 }
@@ -336,25 +367,30 @@ fn has_majorities(scenario: &Scenario) -> bool {
 /// Returns whether the scenario's two kinds of quorum (read and write, or prepare and accept)
 /// always share at least one node.
 pub(crate) fn quorums_intersect(scenario: &Scenario) -> bool {
-    let overlap = |sizes: [Option<u16>; 2]| {
-        sizes.map(|size| size.unwrap_or(scenario.nodes / 2 + 1)).iter().sum::<u16>()
-            > scenario.nodes
-    };
+    let size = |configured: Option<u16>| configured.unwrap_or(majority(scenario));
+    let overlap = |one, other| size(one) + size(other) > scenario.nodes;
     match &scenario.protocol {
-        ProtocolSpec::Paxos(spec) => overlap([spec.prepare_quorum, spec.accept_quorum]),
-        ProtocolSpec::MultiPaxos(spec) => overlap([spec.prepare_quorum, spec.accept_quorum]),
-        ProtocolSpec::QuorumStore(spec) => overlap([spec.read, spec.write]) && !spec.sloppy,
+        ProtocolSpec::Paxos(spec) => overlap(spec.prepare_quorum, spec.accept_quorum),
+        ProtocolSpec::MultiPaxos(spec) => overlap(spec.prepare_quorum, spec.accept_quorum),
+        ProtocolSpec::QuorumStore(spec) => overlap(spec.read, spec.write) && !spec.sloppy,
         _ => true,
     }
 }
 
-/// Returns the zone with the most nodes, and its node count.
-fn largest_zone(scenario: &Scenario) -> (String, u16) {
-    let mut zones: SmallMap<String, u16> = SmallMap::new();
+#[derive(Default)]
+struct Zone {
+    name: String,
+    nodes: u16,
+}
+
+/// Returns the zone with the most nodes.
+fn largest_zone(scenario: &Scenario) -> Zone {
+    let mut sizes: SmallMap<String, u16> = SmallMap::new();
     for place in build_simulation::locations_and_versions(scenario) {
-        *zones.entry(place.zone).or_default() += 1;
+        *sizes.entry(place.zone).or_default() += 1;
     }
-    zones.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default()
+    let zones = sizes.into_iter().map(|(name, nodes)| Zone { name, nodes });
+    zones.max_by_key(|zone| zone.nodes).unwrap_or_default()
 }
 
 /// Returns the number of nodes in the largest failure domain of a kind.
@@ -379,29 +415,30 @@ pub(crate) fn tolerates_any_domain(scenario: &Scenario) -> bool {
 /// Describes how many nodes are in the largest zone: `3 of 5 nodes in zone a`. If the zone has no
 /// name, the text `unnamed` replaces `zone a`.
 fn describe_largest_zone(scenario: &Scenario, unnamed: &str) -> String {
-    let (zone, count) = largest_zone(scenario);
-    let place = if zone.is_empty() { unnamed.to_owned() } else { format!("zone {zone}") };
-    format!("{count} of {} nodes in {place}", scenario.nodes)
+    let Zone { name, nodes } = largest_zone(scenario);
+    let place = if name.is_empty() { unnamed.to_owned() } else { format!("zone {name}") };
+    format!("{nodes} of {} nodes in {place}", scenario.nodes)
 }
 
 /// Returns the name, as used in JSON output, of the mechanism that a feature toggle controls.
 pub fn name_of(switch: &str) -> String {
-    mechanisms::of_switch(switch).map_or_else(|| switch.replace('_', " "), |m| m.name.to_owned())
+    match mechanisms::of_switch(switch) {
+        Some(mechanism) => mechanism.name.to_owned(),
+        None => switch.replace('_', " "),
+    }
 }
 
 /// Returns at least three zone names to spread the nodes over, starting with the scenario's own.
 /// Returns `None` if spreading would not help: no fault targets a physical failure domain, or no
 /// zone has half of the nodes.
 fn zones(scenario: &Scenario) -> Option<Vec<String>> {
-    let is_local = |planned: &PlannedFault| match planned.fault.inner() {
-        FaultSpec::Correlated { domain, .. } => *domain != Domain::Version,
-        _ => false,
-    };
-    let largest = largest_zone(scenario).1;
-    let is_even = largest <= scenario.nodes.div_ceil(ZONES as u16);
-    if !scenario.faults.iter().any(is_local) || largest * 2 < scenario.nodes || is_even {
+    let largest = largest_zone(scenario).nodes;
+    let is_already_spread = largest <= scenario.nodes.div_ceil(ZONES as u16);
+    let has_physical_fault = scenario.faults.iter().any(targets_physical_domain);
+    if !has_physical_fault || largest * 2 < scenario.nodes || is_already_spread {
         return None;
     }
+
     let mut zones: Vec<String> = match &scenario.topology {
         TopologySpec::Together => Vec::new(),
         TopologySpec::Spread { zones } | TopologySpec::Packed { zones, .. } => zones.clone(),
@@ -409,11 +446,19 @@ fn zones(scenario: &Scenario) -> Option<Vec<String>> {
     };
     zones.sort();
     zones.dedup();
-    let free = ('a'..='z').map(String::from).filter(|name| !zones.contains(name));
-    let lacking = ZONES.saturating_sub(zones.len());
-    let free: Vec<String> = free.take(lacking).collect();
-    zones.extend(free);
+
+    let missing = ZONES.saturating_sub(zones.len());
+    let unused_names = ('a'..='z').map(String::from).filter(|name| !zones.contains(name));
+    let new_zones: Vec<String> = unused_names.take(missing).collect();
+    zones.extend(new_zones);
     Some(zones)
+}
+
+fn targets_physical_domain(planned: &PlannedFault) -> bool {
+    match planned.fault.inner() {
+        FaultSpec::Correlated { domain, .. } => *domain != Domain::Version,
+        _ => false,
+    }
 }
 
 /// Converts a session to a scenario, with the user's commands as scheduled faults and switch
@@ -421,57 +466,90 @@ fn zones(scenario: &Scenario) -> Option<Vec<String>> {
 pub fn as_written(session: &Session) -> Scenario {
     let session = &*session.at_end();
     let mut scenario = session.scenario().clone();
-    // A script heals with a line, which keeps its place among the others.
+    write_faults(session, &mut scenario);
+    write_switches(session, &mut scenario);
+
+    // The lab plays on after the scenario's end, but nothing may be scheduled after that.
+    if session.commands().last().is_some_and(|(at, _)| at.0 >= scenario.until.0) {
+        let run_end = session.frontier().at.max(session.clock());
+        scenario.until = (Span(run_end.0) + Span::secs(1)).min(RUN_MAX);
+    }
+    scenario
+}
+
+/// Adds the user's faults to `scenario`, and ends its own faults when they were healed.
+fn write_faults(session: &Session, scenario: &mut Scenario) {
     let has_script = session.has_sentences();
-    let healed = |fault| {
-        session.journal().iter().find_map(|placed| match placed.input {
-            Input::Heal(of) if of == fault && !has_script => Some(Span(placed.at.0)),
-            _ => None,
-        })
-    };
-    let names = Names::of(&scenario);
+    let names = Names::of(scenario);
     // Collect the duration (`heal_after`) of each fault that the user injected. It must come from
     // the user's command, because a fault that heals by itself has no `Input::Heal` in the journal.
     let mut durations = session.commands().iter().filter_map(|(_, command)| match command {
         RunCommand::Inject { heal_after, .. } => Some(*heal_after),
         _ => None,
     });
-    for (fault, _) in session.faults().into_iter().filter(|(it, _)| !session.is_scripted(it.id)) {
-        let is_it =
-            |it: &&mut PlannedFault| matches!(&fault.origin, Origin::Scenario(id) if *id == it.id);
-        if let Some(known) = scenario.faults.iter_mut().find(is_it) {
-            known.until = healed(fault.id).or(known.until);
+
+    for (fault, _) in session.faults() {
+        if session.is_scripted(fault.id) {
+            continue;
+        }
+        // A script heals with a line, which keeps its place among the others.
+        let healed_at = if has_script { None } else { time_of_heal(session, fault.id) };
+
+        if let Origin::Scenario(id) = &fault.origin
+            && let Some(planned) = scenario.faults.iter_mut().find(|planned| planned.id == *id)
+        {
+            planned.until = healed_at.or(planned.until);
         } else {
-            let at = Span(fault.at.0);
-            let expires = durations.next().flatten().map(|duration| at + duration);
-            let until = healed(fault.id).into_iter().chain(expires).min();
-            let id = format!("{BY_HAND}{}", fault.id);
-            // Name the fault's target (such as `db`) instead of using its address, because
-            // addresses shift when the number of instances changes.
-            let fault = fault.spec.aimed(|target| match target {
-                Target::Node(node) => Some(Target::Named(vec![names.name(*node)?.to_owned()])),
-                _ => None,
-            });
-            scenario.faults.push(PlannedFault { id, at, until, fault });
+            let duration = durations.next().flatten();
+            scenario.faults.push(plan_user_fault(fault, duration, healed_at, &names));
         }
     }
-    let toggled = session.commands().iter().filter_map(|(at, act)| match act {
-        RunCommand::Heal(fault) if has_script => Some(PlannedSwitch {
-            at: Span(at.0),
-            switch: directive::wrap(Sentence::Heal(*fault)),
-            on: true,
-        }),
-        RunCommand::Set { switch, on } => {
-            Some(PlannedSwitch { at: Span(at.0), switch: switch.clone(), on: *on })
-        }
+}
+
+/// Returns the time of the first input that heals a fault.
+fn time_of_heal(session: &Session, fault: FaultId) -> Option<Span> {
+    let mut inputs = session.journal().iter();
+    let heal = inputs.find(|timed| matches!(timed.input, Input::Heal(id) if id == fault))?;
+    Some(Span(heal.at.0))
+}
+
+/// Schedules a fault that the user injected. It ends after `duration` or at `healed_at`, whichever
+/// comes first.
+fn plan_user_fault(
+    fault: Fault,
+    duration: Option<Span>,
+    healed_at: Option<Span>,
+    names: &Names,
+) -> PlannedFault {
+    let at = Span(fault.at.0);
+    let expires_at = duration.map(|duration| at + duration);
+    let until = [healed_at, expires_at].into_iter().flatten().min();
+
+    // Name the fault's target (such as `db`) instead of using its address, because addresses shift
+    // when the number of instances changes.
+    let spec = fault.spec.aimed(|target| match target {
+        Target::Node(node) => Some(Target::Named(vec![names.name(*node)?.to_owned()])),
         _ => None,
     });
-    scenario.switches.extend(toggled);
-    // The lab plays on after the scenario's end, but nothing may be scheduled after that.
-    if session.commands().last().is_some_and(|(at, _)| at.0 >= scenario.until.0) {
-        scenario.until =
-            (Span(session.frontier().at.max(session.clock()).0) + Span::secs(1)).min(RUN_MAX);
+    PlannedFault { id: format!("{BY_HAND}{}", fault.id), at, until, fault: spec }
+}
+
+/// Adds the user's switch changes and sentences to `scenario`. In a run with a script, each heal
+/// becomes a sentence too.
+fn write_switches(session: &Session, scenario: &mut Scenario) {
+    let has_script = session.has_sentences();
+    for (at, command) in session.commands() {
+        let at = Span(at.0);
+        match command {
+            RunCommand::Heal(fault) if has_script => {
+                let switch = directive::wrap(Sentence::Heal(*fault));
+                scenario.switches.push(PlannedSwitch { at, switch, on: true });
+            }
+            RunCommand::Set { switch, on } => {
+                scenario.switches.push(PlannedSwitch { at, switch: switch.clone(), on: *on });
+            }
+            _ => {}
+        }
     }
-    scenario.switches.order_by_key(|it| Line::of(it).map(|line| line.at));
-    scenario
+    scenario.switches.order_by_key(|planned| Line::of(planned).map(|line| line.at));
 }
