@@ -16,25 +16,27 @@ pub(super) struct Background {
 impl Background {
     /// Returns whether a record follows only from what happened before the demo.
     pub fn includes(&self, session: &Session, id: EventId) -> bool {
-        let (mut open, mut seen) = (vec![id], BTreeSet::new());
-        while let Some(id) = open.pop() {
-            if self.adopted.contains(&id) {
+        let mut pending = vec![id];
+        let mut visited = BTreeSet::new();
+        while let Some(ancestor) = pending.pop() {
+            if self.adopted.contains(&ancestor) {
                 return false;
             }
-            if id < self.start || !seen.insert(id) {
+            if ancestor < self.start || visited.contains(&ancestor) {
                 continue;
             }
-            let Some(record) = session.record(id) else { return false };
-            let before = open.len();
-            open.extend(
-                record
-                    .because
-                    .iter()
-                    .filter(|it| matches!(it, CausalParent::Of(_)))
-                    .map(|it| it.id()),
-            );
+            visited.insert(ancestor);
+
+            let Some(record) = session.record(ancestor) else { return false };
+            let mut has_parent = false;
+            for cause in &record.because {
+                if matches!(cause, CausalParent::Of(_)) {
+                    pending.push(cause.id());
+                    has_parent = true;
+                }
+            }
             // A timer may have been set earlier, but it is the user who lets it fire.
-            if open.len() == before || matches!(record.what, EventKind::Fired { .. }) {
+            if !has_parent || matches!(record.what, EventKind::Fired { .. }) {
                 return false;
             }
         }

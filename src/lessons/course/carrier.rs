@@ -8,8 +8,7 @@ use std::sync::Arc;
 use super::format::{Beat, Choice};
 use super::{CourseLesson, markup};
 use crate::lab::parse::source_map::Step::Field;
-use crate::lab::scenario::validate::require;
-use crate::lab::{Report, read_ron};
+use crate::lab::{Problem, Report, read_ron};
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::format::{self as released, End, Lesson, LessonStep, Question, Say};
 use crate::lessons::glossary;
@@ -18,10 +17,11 @@ use crate::sim::script::directive::Payload;
 
 pub(crate) fn read(name: &str, text: &str) -> Result<CourseLesson, Report> {
     let mut lesson: CourseLesson = read_ron(name, text)?;
-    let has_sources = !lesson.sources.is_empty();
-    let cited =
-        require(has_sources, &[Field("sources")], "the lesson has no sources", "at least one");
-    lesson.prepare().and(cited).map_err(|problem| problem.report(name, text))?;
+    lesson.prepare().map_err(|problem| problem.report(name, text))?;
+    if lesson.sources.is_empty() {
+        let problem = Problem::at(&[Field("sources")], "the lesson has no sources", "at least one");
+        return Err(problem.report(name, text));
+    }
     Ok(lesson)
 }
 
@@ -30,8 +30,26 @@ fn plain(text: &str) -> String {
     markup::plain(text).replace('{', "{{").replace('}', "}}")
 }
 
-fn step(index: usize, beat: &Beat) -> LessonStep {
-    let (name, text) = (beat.key().unwrap_or_else(|| format!("beat:{index}")), plain(&beat.text()));
+fn released_choice(choice: &Choice) -> released::Choice {
+    match choice {
+        Choice::Right(text, reply) => released::Choice::Right {
+            text: plain(text),
+            why: plain(reply),
+            reply: String::new(),
+            shown_by: None,
+        },
+        Choice::Wrong(text, reply) => released::Choice::Wrong {
+            text: plain(text),
+            misconception: plain(text),
+            reply: plain(reply),
+            refuted_by: None,
+        },
+    }
+}
+
+fn released_step(index: usize, beat: &Beat) -> LessonStep {
+    let name = beat.key().unwrap_or_else(|| format!("beat:{index}"));
+    let text = plain(&beat.text());
     let Beat::Ask { options, .. } = beat else {
         return LessonStep::Say(Say {
             name,
@@ -41,18 +59,10 @@ fn step(index: usize, beat: &Beat) -> LessonStep {
             measures: Vec::new(),
         });
     };
-    let option = |it: &Choice| match (plain(it.texts().0), plain(it.texts().1)) {
-        (text, why) if it.is_right() => {
-            released::Choice::Right { text, why, reply: String::new(), shown_by: None }
-        }
-        (text, reply) => {
-            released::Choice::Wrong { misconception: text.clone(), text, reply, refuted_by: None }
-        }
-    };
     LessonStep::Quiz(Question {
         name,
         question: text,
-        options: options.iter().map(option).collect(),
+        options: options.iter().map(released_choice).collect(),
         from: None,
         scene: None,
         short: None,
@@ -66,25 +76,27 @@ fn step(index: usize, beat: &Beat) -> LessonStep {
 }
 
 impl CourseLesson {
-    pub fn into_lesson(self, source: &str) -> Lesson {
-        let terms =
-            self.terms().into_iter().filter_map(|it| Some(glossary::find(&it)?.name.clone()));
-        let end = LessonStep::End(End {
+    fn end_step(&self) -> LessonStep {
+        let terms = self.terms();
+        let glossary_entries = terms.iter().filter_map(|term| glossary::find(term));
+        LessonStep::End(End {
             name: "end".to_owned(),
             can: plain(self.goal.trim_start_matches("You can ").trim_end_matches('.')),
-            terms: terms.collect(),
+            terms: glossary_entries.map(|entry| entry.name.clone()).collect(),
             next: self.next.clone(),
             takeaway: self.takeaway.as_deref().map(plain),
             incident: self.incident.clone(),
             picture: None,
-        });
+        })
+    }
+
+    pub fn into_lesson(self, source: &str) -> Lesson {
+        let mut steps: Vec<LessonStep> =
+            self.beats().enumerate().map(|(index, (_, beat))| released_step(index, beat)).collect();
+        steps.push(self.end_step());
+
         Lesson {
-            beats: self
-                .beats()
-                .enumerate()
-                .map(|(index, it)| step(index, it.1))
-                .chain([end])
-                .collect(),
+            beats: steps,
             figures: vec![Payload::Lesson.wrap(source)],
             title: self.title,
             goal: self.goal,

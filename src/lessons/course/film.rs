@@ -32,11 +32,17 @@ pub(crate) fn record(
     let vocabulary = Vocabulary::new(&session, lesson.faults.keys().cloned().collect());
     let mut recorder = Recorder::new(String::new(), vocabulary);
     recorder.faults = named_faults(lesson, &session);
+
     // This reads the past, whose messages are not shown.
     recorder.capture(&session, step, None);
     recorder.begin_moves();
+
     let mut scenes = vec![recorder.capture(&session, step, None)];
-    while session.position().moves < run.position().moves && session.step() {
+    while session.position().moves < run.position().moves {
+        let has_stepped = session.step();
+        if !has_stepped {
+            break;
+        }
         recorder.faults = named_faults(lesson, &session);
         scenes.push(recorder.capture(&session, step, None));
         scenes.dedup();

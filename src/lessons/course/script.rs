@@ -15,7 +15,7 @@ use crate::lab::trace_queries::exchanges::What;
 use crate::lab::{Scenario, Session};
 use crate::sim::kernel::director::{Clock, Director, Waiting};
 use crate::sim::script::directive::Cue;
-use crate::sim::script::{Fate, Sentence};
+use crate::sim::script::{Fate, Naming, Sentence};
 use crate::sim::{Address, FaultId, Input, Instant, ProcessState, Span};
 
 /// More lifelines than this leave no room for labels.
@@ -73,65 +73,119 @@ struct Action {
     frames: Vec<Picture>,
 }
 
-fn named(sentence: &Sentence) -> Vec<Address> {
+fn named_addresses(sentence: &Sentence) -> Vec<Address> {
     match sentence {
         Sentence::Request { client, node, .. } => vec![*client, *node],
         Sentence::Fire { who, .. } | Sentence::Crash(who) | Sentence::Restart(who) => vec![*who],
         Sentence::CrashAfter { node, .. } | Sentence::Start { node, .. } => vec![*node],
-        Sentence::Deliver(it) | Sentence::Intercept(_, it) => {
-            it.from.into_iter().chain(it.to).collect()
+        Sentence::Deliver(pattern) | Sentence::Intercept(_, pattern) => {
+            [pattern.from, pattern.to].into_iter().flatten().collect()
         }
         _ => Vec::new(),
     }
 }
 
-/// Chooses the nodes and clients that the script names, and as many other nodes as fit.
-fn cast(scenario: &Scenario) -> Step {
-    let mut members = BTreeSet::new();
-    let all = scenario.cues().flat_map(|it| named(&it.1.sentence));
-    for who in all.chain((1..=scenario.nodes).map(Address::Node)) {
-        if members.len() < MEMBERS_MAX {
-            members.insert((who.is_node(), who));
+/// Makes a step whose cast has the nodes and clients that the script names, and as many other nodes
+/// as fit.
+fn step_with_cast(scenario: &Scenario) -> Step {
+    let named = scenario.cues().flat_map(|(_, cue, _)| named_addresses(&cue.sentence));
+    let all_nodes = (1..=scenario.nodes).map(Address::Node);
+    let mut addresses = BTreeSet::new();
+    for address in named.chain(all_nodes) {
+        if addresses.len() < MEMBERS_MAX {
+            addresses.insert(address);
         }
     }
-    let member = |(is_node, who): (bool, Address)| {
-        if is_node {
-            Member::Node(who.to_string(), vec![Part::State])
-        } else {
-            Member::Client(who.to_string(), Vec::new())
-        }
-    };
-    let cast = members.into_iter().map(member).chain([Member::Messages(vec![String::new()])]);
-    Step { cast: cast.collect(), view: View::SequenceAndTable, ..Step::default() }
+
+    let mut cast = Vec::new();
+    for client in addresses.iter().filter(|address| !address.is_node()) {
+        cast.push(Member::Client(client.to_string(), Vec::new()));
+    }
+    for node in addresses.iter().filter(|address| address.is_node()) {
+        cast.push(Member::Node(node.to_string(), vec![Part::State]));
+    }
+    // Every label contains the empty word.
+    cast.push(Member::Messages(vec![String::new()]));
+    Step { cast, view: View::SequenceAndTable, ..Step::default() }
 }
 
 /// Returns whether a row shows what a rule did.
 fn is_effect(rule: &Sentence, row: &Row, scene: &Scene) -> bool {
-    let is = |actor: usize, who: Option<Address>| {
-        who.is_none_or(|it| scene.actors[actor].id == it.to_string())
+    let actor_matches = |actor: usize, wanted: Option<Address>| {
+        wanted.is_none_or(|address| scene.actors[actor].id == address.to_string())
     };
     match rule {
-        Sentence::Intercept(Fate::Drop, it) => {
-            is(row.from, it.from)
-                && row.to.iter().any(|(to, loss)| loss.is_some() && is(*to, it.to))
+        Sentence::Intercept(Fate::Drop, pattern) => {
+            actor_matches(row.from, pattern.from)
+                && row.to.iter().any(|(to, loss)| loss.is_some() && actor_matches(*to, pattern.to))
         }
         Sentence::CrashAfter { node, .. } => {
-            row.what == What::Life(ProcessState::Down) && is(row.from, Some(*node))
+            row.what == What::Life(ProcessState::Down) && actor_matches(row.from, Some(*node))
         }
         _ => false,
     }
 }
 
-/// Marks what a rule did as all that is new in a picture. Returns whether there is any.
+/// Leaves only the rows that show what a rule did marked as new. Returns whether there are any.
 fn mark_effect(rule: &Sentence, picture: &mut Picture) -> bool {
-    let whole = picture.scenes[0].clone();
+    let scene = picture.scenes[0].clone();
     let rows = picture.scenes[0].rows.get_or_insert_default();
-    rows.iter_mut().for_each(|row| row.is_new &= is_effect(rule, row, &whole));
-    rows.iter().any(|it| it.is_new)
+    for row in rows.iter_mut() {
+        row.is_new &= is_effect(rule, row, &scene);
+    }
+    rows.iter().any(|row| row.is_new)
 }
 
 const fn is_start(subject: &Subject) -> bool {
     matches!(subject, Subject::Line(Sentence::Start { .. }))
+}
+
+fn subject_of(input: &Input) -> Subject {
+    if let Some(cue) = Cue::of(input) {
+        return Subject::Line(cue.sentence);
+    }
+    match *input {
+        Input::Inject(fault, _) => Subject::Fault(fault),
+        Input::Heal(fault) => Subject::Line(Sentence::Heal(fault)),
+        Input::Set { switch, on } => Subject::Switch(switch, on),
+    }
+}
+
+/// Returns whether a line with a time is due, which takes over from the lines without one.
+fn is_timed_line_due(session: &Session) -> bool {
+    session
+        .next_input()
+        .is_some_and(|next| Cue::of(&next.input).is_some() && next.at.0 <= session.clock().0 + 1)
+}
+
+fn is_untimed_line_over(session: &Session) -> bool {
+    session.director().is_none_or(Director::is_quiet) || is_timed_line_due(session)
+}
+
+fn is_delivery_next(session: &Session) -> bool {
+    let cue = session.next_input().and_then(|next| Cue::of(&next.input));
+    cue.is_some_and(|cue| matches!(cue.sentence, Sentence::Deliver(_)))
+}
+
+/// Returns whether a line acts on a waiting message.
+fn acts_on(line: &Sentence, message: &Waiting, naming: Naming) -> bool {
+    match line {
+        Sentence::Deliver(pattern) | Sentence::Intercept(_, pattern) => {
+            pattern.matches((message.from, message.to, &message.detail), naming)
+        }
+        Sentence::CrashAfter { node, name, .. } => {
+            message.to == *node && naming.means(name, &message.detail)
+        }
+        _ => false,
+    }
+}
+
+const fn just_before(time: Instant) -> Instant {
+    Instant(time.0.saturating_sub(1))
+}
+
+fn join_captions(first: &str, second: &str) -> String {
+    format!("{first} {second}").trim().to_owned()
 }
 
 /// How much of an action is recorded.
@@ -150,30 +204,35 @@ struct Cursor {
     recorder: Recorder,
     step: Step,
     scenes: Vec<Scene>,
-    /// The number of actions so far.
-    played: usize,
+    actions_played: usize,
     detail: Detail,
-    /// The times of the first and the last line that have one.
-    timed: Option<(Instant, Instant)>,
+    /// The time of the first line that has one.
+    first_timed_line: Option<Instant>,
+    /// The time of the last line that has one.
+    last_timed_line: Option<Instant>,
     /// What is left of `OVERTIME_EVENTS`.
     overtime: u64,
 }
 
 impl Cursor {
     fn new(scenario: &Scenario, seed: u64) -> Cursor {
-        let timed =
-            scenario.cues().filter(|it| it.0 > Instant::ZERO && it.1.sentence != Sentence::Resume);
-        let times: Vec<_> = timed.map(|it| it.0).collect();
+        let line_times: Vec<Instant> = scenario
+            .cues()
+            .filter(|(time, cue, _)| *time > Instant::ZERO && cue.sentence != Sentence::Resume)
+            .map(|(time, ..)| time)
+            .collect();
         let mut cursor = Cursor {
             session: Session::new(scenario.clone(), seed),
             recorder: Recorder::default(),
-            step: cast(scenario),
+            step: step_with_cast(scenario),
             scenes: Vec::new(),
-            played: 0,
+            actions_played: 0,
             detail: Detail::End,
-            timed: times.iter().min().copied().zip(times.iter().max().copied()),
+            first_timed_line: line_times.iter().min().copied(),
+            last_timed_line: line_times.iter().max().copied(),
             overtime: OVERTIME_EVENTS,
         };
+
         if scenario.is_scripted() {
             cursor.session.advance_to(Instant::ZERO, u64::MAX);
             cursor.capture();
@@ -185,18 +244,26 @@ impl Cursor {
 
     /// Leaves out what happened before the user first stopped the clock.
     fn skip_to_first_input(&mut self) {
-        let start = self.timed.map(|(first, _)| Instant(first.0 - 1));
-        if let Some(start) = start.filter(|it| *it >= self.session.clock()) {
+        if let Some(start) = self.first_timed_line.map(just_before)
+            && start >= self.session.clock()
+        {
             self.run_to(start);
-            self.capture();
-            self.recorder.begin_step(&self.session);
-            self.scenes.clear();
+            self.hide_past();
         }
+    }
+
+    /// Leaves everything up to now out of the pictures.
+    fn hide_past(&mut self) {
+        self.capture();
+        self.recorder.begin_step(&self.session);
+        self.scenes.clear();
     }
 
     fn capture(&mut self) {
         let scene = self.recorder.capture(&self.session, &self.step, None);
-        self.scenes.extend((self.scenes.last() != Some(&scene)).then_some(scene));
+        if self.scenes.last() != Some(&scene) {
+            self.scenes.push(scene);
+        }
     }
 
     fn until(&self) -> Instant {
@@ -205,26 +272,34 @@ impl Cursor {
 
     /// Takes one step. Returns whether there was one, and time for it.
     fn step(&mut self) -> bool {
-        self.overtime = self.overtime.saturating_sub((self.session.clock() > self.until()).into());
-        self.overtime > 0 && self.session.step()
+        if self.session.clock() > self.until() {
+            self.overtime = self.overtime.saturating_sub(1);
+        }
+        if self.overtime == 0 {
+            return false;
+        }
+        self.session.step()
     }
 
     /// Returns whether there was time to get to `target`.
     fn run_to(&mut self, target: Instant) -> bool {
         self.session.advance_to(target.min(self.until()), u64::MAX);
-        let before = self.session.position().moves;
-        let is_there = self.session.advance_to(target, self.overtime);
-        self.overtime = self.overtime.saturating_sub(self.session.position().moves - before);
-        is_there
+
+        // The events after the scenario's end use up the overtime.
+        let moves_before = self.session.position().moves;
+        let has_arrived = self.session.advance_to(target, self.overtime);
+        let overtime_used = self.session.position().moves - moves_before;
+        self.overtime = self.overtime.saturating_sub(overtime_used);
+        has_arrived
     }
 
-    /// Takes one step, or a slice of the time until `end` if the timers run.
-    fn advance(&mut self, start: Instant, end: Instant) -> bool {
-        let (now, clock) = (self.session.clock(), self.session.director().map(|it| it.clock));
-        let end = match clock {
+    /// Takes one step, or a slice of the time from `start` to `limit` if the timers run.
+    fn advance(&mut self, start: Instant, limit: Instant) -> bool {
+        let now = self.session.clock();
+        let end = match self.session.director().map(|director| director.clock) {
             Some(Clock::StoppedSince(_)) => now,
-            Some(Clock::RunningUntil(until)) => until.min(end),
-            _ => end,
+            Some(Clock::RunningUntil(until)) => until.min(limit),
+            _ => limit,
         };
         if now >= end {
             return self.step();
@@ -241,148 +316,189 @@ impl Cursor {
             if self.detail == Detail::Motion && event < EVENTS_MAX {
                 self.capture();
             }
+            if is_over(&self.session) {
+                return;
+            }
+
             // The clock must not pass the time of the next input, which is another segment.
-            let next = self.session.next_input();
-            let end = next.map_or(self.until(), |it| Instant(it.at.0.saturating_sub(1)));
-            if is_over(&self.session) || !self.advance(start, end) {
+            let limit = self.session.next_input().map_or(self.until(), |next| just_before(next.at));
+            let has_advanced = self.advance(start, limit);
+            if !has_advanced {
                 return;
             }
         }
     }
 
     fn caption(&self, cue: &Cue) -> String {
-        self.session.scenario().script().nth(cue.line).map_or("", |it| it.caption).to_owned()
+        self.session.scenario().script().nth(cue.line).map_or("", |line| line.caption).to_owned()
     }
 
     fn effect(&self, subject: &Subject) -> Option<String> {
         let (Subject::Fault(id) | Subject::Line(Sentence::Heal(id))) = subject else { return None };
-        let (fault, _) = self.session.faults().into_iter().find(|it| it.0.id == *id)?;
+        let (fault, _) = self.session.faults().into_iter().find(|(fault, _)| fault.id == *id)?;
         Some(fault_descriptions::broke(&self.session, &fault))
     }
 
     fn finish_action(&mut self, subject: Subject, caption: String, rules: Vec<Cue>) -> Action {
-        self.played += 1;
+        self.actions_played += 1;
         if self.detail == Detail::Rules && rules.is_empty() {
             self.recorder.skip(&self.session);
             return Action { subject, caption, rules, frames: Vec::new() };
         }
+
         self.capture();
         let frames = runs::frames(&self.step, &[std::mem::take(&mut self.scenes)]);
+
+        // This is the first scene of the next action.
         self.recorder.begin_moves();
         self.capture();
         Action { subject, caption, rules, frames }
     }
 
     fn next_action(&mut self) -> Option<Action> {
-        self.next_line().or_else(|| self.next_input())
+        if let Some(action) = self.next_line() {
+            return Some(action);
+        }
+        self.next_input()
     }
 
     /// Plays the next line that has no time, which waits for the messages before it.
     fn next_line(&mut self) -> Option<Action> {
-        let is_quiet = |it: &Session| it.director().is_none_or(Director::is_quiet);
-        let is_taken_over = |it: &Session| {
-            it.next_input()
-                .is_some_and(|next| Cue::of(&next.input).is_some() && next.at.0 <= it.clock().0 + 1)
-        };
         loop {
-            let director = self.session.director();
-            let director =
-                director.filter(|it| !it.cues.is_empty() && !is_taken_over(&self.session))?;
-            let (first, position) = (director.begun.len(), self.session.position());
-            self.play(|it| is_quiet(it) || is_taken_over(it));
-            let begun = self.session.director().map_or(Vec::new(), |it| it.begun[first..].to_vec());
-            let mut cues = begun.into_iter().map(|it| it.0);
-            if let Some(action) = cues.next() {
-                let caption = self.caption(&action);
-                return Some(self.finish_action(
-                    Subject::Line(action.sentence),
-                    caption,
-                    cues.collect(),
-                ));
+            let director = self.session.director()?;
+            if director.cues.is_empty() || is_timed_line_due(&self.session) {
+                return None;
             }
-            if self.session.position() == position {
+            let begun_before = director.begun.len();
+            let position_before = self.session.position();
+            self.play(is_untimed_line_over);
+
+            if let [line, rules @ ..] = &self.cues_begun_since(begun_before)[..] {
+                let subject = Subject::Line(line.sentence.clone());
+                let caption = self.caption(line);
+                return Some(self.finish_action(subject, caption, rules.to_vec()));
+            }
+            if self.session.position() == position_before {
                 return None;
             }
             // What the nodes send as they start is no part of the first line.
-            if self.played == 0 {
-                self.capture();
-                self.recorder.begin_step(&self.session);
-                self.scenes.clear();
+            if self.actions_played == 0 {
+                self.hide_past();
                 self.capture();
             }
         }
+    }
+
+    /// Lists the lines that the director has begun after the first `count`.
+    fn cues_begun_since(&self, count: usize) -> Vec<Cue> {
+        let Some(director) = self.session.director() else { return Vec::new() };
+        director.begun[count..].iter().map(|(cue, _)| cue.clone()).collect()
     }
 
     /// A demo that begins with a request leaves out the other clients' requests, apart from the
     /// messages that the user acts on. One that begins with a fault is about those requests.
     fn set_apart_from_background(&mut self, next: &Subject) {
-        let Subject::Line(next) = next else { return };
-        if self.played == 0 && matches!(next, Sentence::Request { .. }) {
-            self.capture();
-            self.recorder.begin_step(&self.session);
-            self.scenes.clear();
+        let Subject::Line(line) = next else { return };
+        if self.actions_played == 0 && matches!(line, Sentence::Request { .. }) {
+            self.hide_past();
             let start = self.session.next_record();
             self.recorder.messages.background =
                 Some(Background { start, adopted: BTreeSet::new() });
             self.capture();
         }
+
         let Some(background) = &mut self.recorder.messages.background else { return };
         let naming = self.session.naming();
-        let is_named = |it: &Waiting| match next {
-            Sentence::Deliver(named) | Sentence::Intercept(_, named) => {
-                named.matches((it.from, it.to, &it.detail), naming)
+        for message in self.session.waiting() {
+            if acts_on(line, &message, naming) {
+                background.adopted.insert(message.sent);
             }
-            Sentence::CrashAfter { node, name, .. } => {
-                it.to == *node && naming.means(name, &it.detail)
-            }
-            _ => false,
-        };
-        background
-            .adopted
-            .extend(self.session.waiting().into_iter().filter(is_named).map(|it| it.sent));
+        }
     }
 
     /// Plays the next thing that a user did at a set time.
     fn next_input(&mut self) -> Option<Action> {
-        let (_, last) = self.timed?;
-        if self.played == 0 && self.session.scenario().is_scripted() {
+        let last_timed_line = self.last_timed_line?;
+        if self.actions_played == 0 && self.session.scenario().is_scripted() {
             self.skip_to_first_input();
         }
+
         while self.overtime > 0 {
             let next = self.session.next_input()?.clone();
-            let cue = Cue::of(&next.input);
-            let subject = match (&cue, next.input) {
-                (Some(cue), _) => Subject::Line(cue.sentence.clone()),
-                (_, Input::Inject(fault, _)) => Subject::Fault(fault),
-                (_, Input::Heal(fault)) => Subject::Line(Sentence::Heal(fault)),
-                (_, Input::Set { switch, on }) => Subject::Switch(switch, on),
-            };
-            let is_over = next.at > last
-                && (subject == Subject::Line(Sentence::Resume) || !self.session.is_directed());
-            let eve = Instant(next.at.0.saturating_sub(1)).max(self.session.clock());
-            if is_over || !self.run_to(eve) {
-                break;
+            let subject = subject_of(&next.input);
+            let frees_clock = subject == Subject::Line(Sentence::Resume);
+            let is_demo_over =
+                next.at > last_timed_line && (frees_clock || !self.session.is_directed());
+            if is_demo_over {
+                return None;
             }
-            self.set_apart_from_background(&subject);
-            // A crash after a message is two lines: the rule, and then the delivery.
-            let is_due = |it: &Session| it.is_next_step_an_input();
-            self.play(is_due);
-            if matches!(subject, Subject::Line(Sentence::CrashAfter { .. }))
-                && self
-                    .session
-                    .next_input()
-                    .and_then(|it| Cue::of(&it.input))
-                    .is_some_and(|it| matches!(it.sentence, Sentence::Deliver(_)))
-            {
-                self.play(is_due);
+
+            let has_arrived = self.run_to(just_before(next.at).max(self.session.clock()));
+            if !has_arrived {
+                return None;
             }
-            if !matches!(subject, Subject::Line(Sentence::Stop | Sentence::Settle)) {
-                let caption = cue.map(|it| self.caption(&it)).unwrap_or_default();
+            self.play_input(&subject);
+
+            let has_segment = !matches!(subject, Subject::Line(Sentence::Stop | Sentence::Settle));
+            if has_segment {
+                let caption =
+                    Cue::of(&next.input).map(|cue| self.caption(&cue)).unwrap_or_default();
                 return Some(self.finish_action(subject, caption, Vec::new()));
             }
         }
         None
     }
+
+    /// Plays the input that is due, and what follows from it.
+    fn play_input(&mut self, subject: &Subject) {
+        self.set_apart_from_background(subject);
+        self.play(Session::is_next_step_an_input);
+
+        // A crash after a message is two lines: the rule, and then the delivery.
+        let is_crash_rule = matches!(subject, Subject::Line(Sentence::CrashAfter { .. }));
+        if is_crash_rule && is_delivery_next(&self.session) {
+            self.play(Session::is_next_step_an_input);
+        }
+    }
+
+    /// Makes the segments of the action that has just been played: its own, and those of its rules.
+    fn segments_of(&self, action: Action) -> Vec<Segment> {
+        let action_index = self.actions_played - 1;
+        let mut segments = vec![Segment {
+            effect: self.effect(&action.subject).unwrap_or_default(),
+            subject: action.subject,
+            caption: action.caption,
+            action: action_index,
+            still: None,
+        }];
+
+        // A rule with a caption gets a segment of its own, which marks its effect. If none is to be
+        // seen, its caption joins that of the action.
+        for rule in action.rules {
+            let caption = self.caption(&rule);
+            let mut last_frame = action.frames[action.frames.len() - 1].clone();
+            let has_visible_effect = mark_effect(&rule.sentence, &mut last_frame);
+            if has_visible_effect && !caption.is_empty() {
+                segments.push(Segment {
+                    subject: Subject::Line(rule.sentence.clone()),
+                    caption,
+                    effect: String::new(),
+                    action: action_index,
+                    still: Some(Still::EffectOf(rule.sentence)),
+                });
+            } else {
+                segments[0].caption = join_captions(&segments[0].caption, &caption);
+            }
+        }
+        segments
+    }
+}
+
+/// The frames of an action, and the state after it.
+#[derive(Debug)]
+struct RecordedAction {
+    cursor: Cursor,
+    frames: Vec<Picture>,
 }
 
 /// The run of a script, from which any segment can be recorded.
@@ -390,8 +506,7 @@ impl Cursor {
 pub(crate) struct ScriptRun {
     /// The state before every `CHECKPOINT_ACTIONS`th action, as far as it is known. Never empty.
     checkpoints: Vec<Cursor>,
-    /// The state after the action that was recorded last, and its frames.
-    latest: Option<(Cursor, Vec<Picture>)>,
+    latest: Option<RecordedAction>,
 }
 
 impl ScriptRun {
@@ -401,56 +516,44 @@ impl ScriptRun {
 
     /// Lists the segments. Also returns the run at their end.
     pub fn segments(&self) -> (Vec<Segment>, Session) {
-        let (mut cursor, mut segments) = (self.checkpoints[0].clone(), Vec::<Segment>::new());
+        let mut cursor = self.checkpoints[0].clone();
         cursor.detail = Detail::Rules;
-        while let Some(Action { subject, mut caption, rules, frames }) = cursor.next_action() {
+
+        let mut segments: Vec<Segment> = Vec::new();
+        while let Some(mut action) = cursor.next_action() {
             // The lines that set the nodes up make one slide.
-            if let Some(earlier) = segments.pop_if(|it| is_start(&it.subject) && is_start(&subject))
+            if let Some(previous) = segments.last()
+                && is_start(&previous.subject)
+                && is_start(&action.subject)
             {
-                format!("{} {caption}", earlier.caption).trim().clone_into(&mut caption);
+                action.caption = join_captions(&previous.caption, &action.caption);
+                segments.pop();
             }
-            let (action, index) = (cursor.played - 1, segments.len());
-            let effect = cursor.effect(&subject).unwrap_or_default();
-            segments.push(Segment { subject, caption, effect, action, still: None });
-            // A rule with a caption gets a segment of its own, which marks its effect. If none is to be
-            // seen, its caption joins that of the action.
-            for rule in rules {
-                let (caption, mut picture) =
-                    (cursor.caption(&rule), frames[frames.len() - 1].clone());
-                if mark_effect(&rule.sentence, &mut picture) && !caption.is_empty() {
-                    let still = Some(Still::EffectOf(rule.sentence.clone()));
-                    segments.push(Segment {
-                        subject: Subject::Line(rule.sentence),
-                        caption,
-                        effect: String::new(),
-                        action,
-                        still,
-                    });
-                } else {
-                    let own = &mut segments[index].caption;
-                    format!("{own} {caption}").trim().clone_into(own);
-                }
-            }
+            segments.extend(cursor.segments_of(action));
         }
         (segments, cursor.session)
     }
 
-    fn record_action(&mut self, action: usize) -> (Cursor, Vec<Picture>) {
-        let known = (action / CHECKPOINT_ACTIONS).min(self.checkpoints.len() - 1);
-        let checkpoint = &self.checkpoints[known];
+    /// Records the action with this index, starting from the nearest known state before it.
+    fn record_action(&mut self, index: usize) -> RecordedAction {
+        let nearest = (index / CHECKPOINT_ACTIONS).min(self.checkpoints.len() - 1);
+        let checkpoint = &self.checkpoints[nearest];
+        let on_the_way = checkpoint.actions_played..=index;
         let mut cursor = match self.latest.take() {
-            Some(latest) if latest.0.played == action + 1 => return latest,
-            Some((cursor, _)) if (checkpoint.played..=action).contains(&cursor.played) => cursor,
+            Some(latest) if latest.cursor.actions_played == index + 1 => return latest,
+            Some(latest) if on_the_way.contains(&latest.cursor.actions_played) => latest.cursor,
             _ => checkpoint.clone(),
         };
+
         loop {
-            if cursor.played == self.checkpoints.len() * CHECKPOINT_ACTIONS {
+            if cursor.actions_played == self.checkpoints.len() * CHECKPOINT_ACTIONS {
                 self.checkpoints.push(cursor.clone());
             }
-            cursor.detail = if cursor.played == action { Detail::Motion } else { Detail::End };
-            let played = cursor.next_action().expect("the same run has listed this segment");
-            if cursor.detail == Detail::Motion {
-                return (cursor, played.frames);
+            let is_wanted = cursor.actions_played == index;
+            cursor.detail = if is_wanted { Detail::Motion } else { Detail::End };
+            let action = cursor.next_action().expect("the same run has listed this segment");
+            if is_wanted {
+                return RecordedAction { cursor, frames: action.frames };
             }
         }
     }
@@ -458,11 +561,13 @@ impl ScriptRun {
     /// Records one of the `segments`. Returns at least one frame, and the run at its end.
     pub fn frames(&mut self, segment: &Segment) -> (Vec<Picture>, Session) {
         let recorded = self.record_action(segment.action);
-        let (cursor, frames) = self.latest.insert(recorded);
-        let mut frames = frames[segment.still.as_ref().map_or(0, |_| frames.len() - 1)..].to_vec();
+        let recorded = self.latest.insert(recorded);
+
+        let first_frame = if segment.still.is_some() { recorded.frames.len() - 1 } else { 0 };
+        let mut frames = recorded.frames[first_frame..].to_vec();
         if let Some(Still::EffectOf(rule)) = &segment.still {
             mark_effect(rule, &mut frames[0]);
         }
-        (frames, cursor.session.clone())
+        (frames, recorded.cursor.session.clone())
     }
 }
