@@ -323,22 +323,58 @@ pub(crate) struct Action {
     pub reply: String,
 }
 
-/// The indices of a step and of one of its beats.
-pub(crate) type Place = (usize, usize);
+/// The indices of a step and of one of its beats. Places are ordered as the lesson plays them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Place {
+    pub step: usize,
+    pub beat: usize,
+}
 
-pub(crate) fn path((step, beat): Place, inside: &[PathStep]) -> Vec<PathStep> {
-    [&[Field("steps"), Item(step), Field("beats"), Item(beat)], inside].concat()
+impl Place {
+    pub const FIRST: Place = Place { step: 0, beat: 0 };
+}
+
+/// Returns the path from the root of the file to something `inside` a beat.
+pub(crate) fn path(place: Place, inside: &[PathStep]) -> Vec<PathStep> {
+    [&[Field("steps"), Item(place.step), Field("beats"), Item(place.beat)], inside].concat()
 }
 
 impl Step {
     pub fn has_part(&self, part: &Part) -> bool {
-        self.cast.iter().any(|it| it.parts().contains(part))
+        self.cast.iter().any(|member| member.parts().contains(part))
     }
 
     /// Returns the column and the row that `seats` gives to a card.
     pub fn seat(&self, id: &str) -> Option<(u16, u16)> {
-        let column = |row: &String| row.split_whitespace().position(|it| it == id);
-        self.seats.iter().zip(0..).find_map(|(row, y)| Some((column(row)? as u16, y)))
+        for (row, names) in self.seats.iter().enumerate() {
+            if let Some(column) = names.split_whitespace().position(|name| name == id) {
+                return Some((column as u16, row as u16));
+            }
+        }
+        None
+    }
+
+    pub(super) fn setup_moves(&self) -> &[String] {
+        self.setup.as_deref().unwrap_or_default()
+    }
+
+    /// Lists the runs that the step starts. Without `runs`, it starts one that has no name.
+    pub(super) fn variants(&self) -> Vec<Variant> {
+        if self.runs.is_empty() { vec![Variant::default()] } else { self.runs.clone() }
+    }
+}
+
+impl Action {
+    /// Returns the run to start instead, if the action changes the settings or the scenario.
+    pub(super) fn restarts_as(&self) -> Option<Variant> {
+        if self.with.is_empty() && self.scenario.is_none() {
+            return None;
+        }
+        Some(Variant {
+            with: self.with.clone(),
+            scenario: self.scenario.clone(),
+            ..Variant::default()
+        })
     }
 }
 
@@ -400,12 +436,51 @@ impl Beat {
         match self {
             Beat::Say { .. } => Vec::new(),
             Beat::Ask { options, .. } => options.iter().map(Choice::texts).collect(),
-            Beat::Try { actions, .. } => actions.iter().map(|it| (&*it.text, &*it.reply)).collect(),
+            Beat::Try { actions, .. } => {
+                actions.iter().map(|action| (&*action.text, &*action.reply)).collect()
+            }
         }
     }
 
     pub fn choice_path(&self, index: usize) -> [PathStep; 2] {
-        [Field(if matches!(self, Beat::Try { .. }) { "actions" } else { "options" }), Item(index)]
+        let field = if self.is_task() { "actions" } else { "options" };
+        [Field(field), Item(index)]
+    }
+
+    /// Returns the moves that are played as the beat opens. Those of a decision wait for a choice.
+    pub(super) fn opening_moves(&self) -> &[String] {
+        match self {
+            Beat::Say { play, .. } => play,
+            Beat::Ask { .. } | Beat::Try { .. } => &[],
+        }
+    }
+
+    /// Returns the moves that follow a choice.
+    pub(super) fn moves(&self, choice: usize) -> &[String] {
+        match self {
+            Beat::Try { actions, .. } => &actions[choice].play,
+            Beat::Ask { play, .. } | Beat::Say { play, .. } => play,
+        }
+    }
+
+    /// Returns where those moves are written within the beat, for error messages.
+    pub(super) fn moves_path(&self, choice: usize) -> Vec<PathStep> {
+        match self {
+            Beat::Try { .. } => vec![Field("actions"), Item(choice), Field("play")],
+            Beat::Ask { .. } | Beat::Say { .. } => vec![Field("play")],
+        }
+    }
+
+    /// Returns the actions of a task. Other beats have none.
+    pub(super) fn actions(&self) -> &[Action] {
+        match self {
+            Beat::Try { actions, .. } => actions,
+            Beat::Ask { .. } | Beat::Say { .. } => &[],
+        }
+    }
+
+    pub const fn is_task(&self) -> bool {
+        matches!(self, Beat::Try { .. })
     }
 
     /// Returns whether the answer counts. A prediction or a task comes before the teaching.
@@ -427,15 +502,29 @@ impl Choice {
 
 impl CourseLesson {
     pub fn beats(&self) -> impl Iterator<Item = (Place, &Beat)> {
-        let steps = self.steps.iter().enumerate();
-        steps.flat_map(|(k, step)| step.beats.iter().enumerate().map(move |(j, it)| ((k, j), it)))
+        self.steps.iter().enumerate().flat_map(|(step_index, step)| {
+            step.beats
+                .iter()
+                .enumerate()
+                .map(move |(beat_index, beat)| (Place { step: step_index, beat: beat_index }, beat))
+        })
+    }
+
+    /// Lists the questions whose answers count.
+    pub(super) fn scored_beats(&self) -> impl Iterator<Item = &Beat> {
+        self.beats().map(|(_, beat)| beat).filter(|beat| beat.is_scored())
+    }
+
+    /// Returns whether the beat at `place` is the first of a step that has a `setup`.
+    pub fn starts_run(&self, place: Place) -> bool {
+        place.beat == 0 && self.steps[place.step].setup.is_some()
     }
 
     /// Returns the index of the beat that starts the run of the beat with this index.
     pub(super) fn start_of_run(&self, index: usize) -> usize {
         let mut start = 0;
-        for (earlier, ((step, beat), _)) in self.beats().enumerate().take(index + 1) {
-            if beat == 0 && self.steps[step].setup.is_some() {
+        for (earlier, (place, _)) in self.beats().enumerate().take(index + 1) {
+            if self.starts_run(place) {
                 start = earlier;
             }
         }
@@ -444,7 +533,8 @@ impl CourseLesson {
 
     /// Returns a hash of where the decisions are, which tells whether a saved position still holds.
     pub fn outline_hash(&self) -> u64 {
-        let keys: Vec<String> = self.beats().map(|it| it.1.key().unwrap_or_default()).collect();
+        let keys: Vec<String> =
+            self.beats().map(|(_, beat)| beat.key().unwrap_or_default()).collect();
         keys.join(",").bytes().fold(1, |hash, byte| mix(hash ^ u64::from(byte)))
     }
 

@@ -1,6 +1,7 @@
 //! The text of a beat: `**terms**`, `{values}` and `[words](what they point at)`.
 
 use super::claim::Claim;
+use super::format::Beat;
 use super::picture::Picture;
 
 /// A run of text with one emphasis.
@@ -22,15 +23,59 @@ pub(crate) struct Phrase {
     pub has_markup: bool,
 }
 
+/// A beat's two texts as one phrase, so that their pointers are numbered together.
+pub(crate) struct BeatText {
+    pub phrase: Phrase,
+    /// The number of pieces that go above the picture.
+    above_count: usize,
+}
+
+impl BeatText {
+    pub fn of(beat: &Beat, picture: &Picture) -> BeatText {
+        let [above, beneath] = beat.texts();
+        let mut phrase = Phrase { has_markup: true, ..Phrase::default() };
+        if !above.is_empty() {
+            phrase.append(above, picture);
+        }
+        let above_count = phrase.pieces.len();
+
+        if !beneath.is_empty() {
+            let separator = if above.is_empty() { "" } else { " " };
+            phrase.append(&format!("{separator}{beneath}"), picture);
+        }
+        BeatText { phrase, above_count }
+    }
+
+    /// Returns the pieces above the picture.
+    pub fn intro(&self) -> &[Piece] {
+        &self.phrase.pieces[..self.above_count]
+    }
+
+    /// Returns the pieces beneath the picture.
+    pub fn question(&self) -> &[Piece] {
+        &self.phrase.pieces[self.above_count..]
+    }
+}
+
 /// Splits `words](targets)rest` into its three parts. Targets may contain brackets.
 fn split_pointer(text: &str) -> Option<[&str; 3]> {
-    let (words, rest) = text.split_once("](").filter(|it| !it.0.contains('['))?;
+    let (words, after_words) = text.split_once("](")?;
+    if words.contains('[') {
+        return None;
+    }
+
     let mut depth = 1;
-    let end = rest.find(|c| {
-        depth += i32::from(c == '(') - i32::from(c == ')');
-        depth == 0
-    })?;
-    Some([words, &rest[..end], &rest[end + 1..]])
+    for (index, character) in after_words.char_indices() {
+        match character {
+            '(' => depth += 1,
+            ')' => depth -= 1,
+            _ => {}
+        }
+        if depth == 0 {
+            return Some([words, &after_words[..index], &after_words[index + 1..]]);
+        }
+    }
+    None
 }
 
 impl Phrase {
@@ -40,19 +85,6 @@ impl Phrase {
             pieces: vec![Piece { text: text.to_owned(), is_term: false, pointer: None }],
             ..Phrase::default()
         }
-    }
-
-    /// Reads a beat's two texts as one. Also returns the number of pieces that the first has.
-    pub fn of_two([first, second]: [&str; 2], picture: &Picture) -> (Phrase, usize) {
-        let count = if first.is_empty() { 0 } else { Phrase::of(first, picture).pieces.len() };
-        let mut phrase = Phrase { has_markup: true, ..Phrase::default() };
-        if !first.is_empty() {
-            phrase.append(first, picture);
-        }
-        if !second.is_empty() {
-            phrase.append(&format!("{}{second}", if first.is_empty() { "" } else { " " }), picture);
-        }
-        (phrase, count)
     }
 
     /// Reads a text, and fills its values in from `picture`.
@@ -77,24 +109,34 @@ impl Phrase {
         self.add(text, None, picture);
     }
 
+    /// Adds a piece for each part of a text that lies inside or outside `**`.
     fn add(&mut self, text: &str, pointer: Option<usize>, picture: &Picture) {
-        for (index, mut part) in text.split("**").enumerate() {
-            let mut text = String::new();
-            while let Some((before, (id, rest))) = part
-                .split_once('{')
-                .and_then(|(before, rest)| Some((before, rest.split_once('}')?)))
-            {
-                let value = picture.values(id).next().flatten();
-                self.missing.extend(value.is_none().then(|| id.to_owned()));
-                text.extend([before, value.as_deref().unwrap_or("?")]);
-                part = rest;
-            }
-            self.pieces.push(Piece { text: text + part, is_term: index % 2 == 1, pointer });
+        for (index, part) in text.split("**").enumerate() {
+            let text = self.fill_in_values(part, picture);
+            self.pieces.push(Piece { text, is_term: index % 2 == 1, pointer });
         }
     }
 
+    /// Replaces each `{id}` with its value. One that the picture lacks becomes `?`, and is noted.
+    fn fill_in_values(&mut self, mut text: &str, picture: &Picture) -> String {
+        let mut filled = String::new();
+        while let Some((before, after_brace)) = text.split_once('{')
+            && let Some((id, after)) = after_brace.split_once('}')
+        {
+            filled.push_str(before);
+            if let Some(value) = picture.values(id).next().flatten() {
+                filled.push_str(&value);
+            } else {
+                filled.push('?');
+                self.missing.push(id.to_owned());
+            }
+            text = after;
+        }
+        filled + text
+    }
+
     pub fn plain(&self) -> String {
-        self.pieces.iter().map(|it| &*it.text).collect()
+        self.pieces.iter().map(|piece| &*piece.text).collect()
     }
 }
 
@@ -104,5 +146,5 @@ pub(crate) fn plain(text: &str) -> String {
 
 pub(crate) fn terms(text: &str) -> Vec<String> {
     let pieces = Phrase::of(text, &Picture::default()).pieces.into_iter();
-    pieces.filter(|it| it.is_term).map(|it| it.text).collect()
+    pieces.filter(|piece| piece.is_term).map(|piece| piece.text).collect()
 }

@@ -14,6 +14,7 @@ mod evidence;
 pub(crate) mod film;
 pub(crate) mod format;
 pub(crate) mod heartbeats;
+mod lint;
 pub(crate) mod markup;
 mod messages;
 mod moves;
@@ -35,6 +36,7 @@ mod tally;
 #[cfg(test)]
 mod tests;
 mod tolerance;
+mod turn;
 pub(crate) mod usage;
 mod validate;
 mod values;

@@ -36,54 +36,96 @@ impl Move {
         line: &'a str,
         lesson: &CourseLesson,
     ) -> Result<(Option<&'a str>, Move), Problem> {
-        let is_until = |text: &str| text.to_lowercase().starts_with("until ");
-        let named = line.split_once(": ").filter(|_| !is_until(line));
-        let (run, text) = named.map_or((None, line), |(run, text)| (Some(run), text));
-        let fault = |name: &str| {
-            let known = lesson.faults.keys().map(String::as_str);
-            let found = [name, without_full_stop(name)]
-                .into_iter()
-                .find(|it| lesson.faults.contains_key(*it));
-            let wrong = || unknown_name_error(&[], name, "one of the file's `faults`", known);
-            found.map(str::to_owned).ok_or_else(wrong)
+        let (only_run, text) = match line.split_once(": ") {
+            Some((run, text)) if !line.to_lowercase().starts_with("until ") => (Some(run), text),
+            _ => (None, line),
         };
-        let span = |text| Span::parse(without_full_stop(text)).ok();
-        let (verb, rest) = text.trim_start().split_once(' ').unwrap_or((text, ""));
-        let found = match (&*without_full_stop(verb).to_lowercase(), rest) {
-            ("run", time) => span(time).map(Move::Run),
-            ("inject", rest) => {
-                Some(match rest.rsplit_once(" for ").map(|it| (it.0, span(it.1))) {
-                    Some((name, lasts @ Some(_))) => Move::Inject(fault(name)?, lasts),
-                    _ => Move::Inject(fault(rest)?, None),
-                })
-            }
-            ("heal", name) => Some(Move::Heal(fault(name)?)),
-            ("switch", rest) => {
-                let rest = without_full_stop(rest).to_lowercase();
-                let switch = rest.rsplit_once(' ').filter(|it| ["on", "off"].contains(&it.1));
-                switch.map(|(name, to)| Move::Switch(name.to_owned(), to == "on"))
-            }
-            ("count", "") => Some(Move::Count),
-            ("show", words) => {
-                let words = without_full_stop(words).split(',').map(str::trim);
-                Some(Move::Show(words.filter(|it| !it.is_empty()).map(str::to_owned).collect()))
-            }
-            ("until", claims) => Some(Move::Until(Claim::all(without_full_stop(claims)))),
+
+        let parsed = Move::parse(text, lesson)?;
+        if parsed.duration() > SPAN_MAX {
+            return Err(Problem::at(&[], "this move is too long", format!("at most {SPAN_MAX}")));
+        }
+        Ok((only_run, parsed))
+    }
+
+    fn parse(text: &str, lesson: &CourseLesson) -> Result<Move, Problem> {
+        let (verb, arguments) = text.trim_start().split_once(' ').unwrap_or((text, ""));
+        let parsed = match without_full_stop(verb).to_lowercase().as_str() {
+            "run" => parse_span(arguments).map(Move::Run),
+            "inject" => Some(parse_inject(arguments, lesson)?),
+            "heal" => Some(Move::Heal(fault_name(arguments, lesson)?)),
+            "switch" => parse_switch(arguments),
+            "count" if arguments.is_empty() => Some(Move::Count),
+            "show" => Some(parse_show(arguments)),
+            "until" => Some(Move::Until(Claim::all(without_full_stop(arguments)))),
             _ => Sentence::parse(text).map(Move::Say),
         };
-        let expected = "a line of a script, `run 2s`, `inject FAULT`, `heal FAULT`, `switch NAME on`, \
-                        `count`, `show` or `until CLAIM`";
-        let wrong = || Problem {
-            help: did_you_mean(verb, &VERBS)
-                .filter(|_| !VERBS.contains(&verb))
-                .or(not_a_sentence(text).help),
-            ..Problem::at(&[], format!("`{text}` is not a move"), expected)
-        };
-        match found.ok_or_else(wrong)? {
-            Move::Run(span) | Move::Say(Sentence::Wait(span)) if span > SPAN_MAX => {
-                Err(Problem::at(&[], "this move is too long", format!("at most {SPAN_MAX}")))
-            }
-            found => Ok((run, found)),
+        parsed.ok_or_else(|| not_a_move(text, verb))
+    }
+
+    /// Returns the longest time for which the move lets the clock run.
+    pub fn duration(&self) -> Span {
+        match self {
+            Move::Run(span) | Move::Say(Sentence::Wait(span)) => *span,
+            _ => Span::ZERO,
         }
+    }
+
+    /// Returns whether it is a rule for the messages of the move before it.
+    pub fn is_rule(&self) -> bool {
+        matches!(self, Move::Say(sentence) if sentence.is_rule())
+    }
+}
+
+fn parse_span(text: &str) -> Option<Span> {
+    Span::parse(without_full_stop(text)).ok()
+}
+
+/// Parses `FAULT` or `FAULT for 2s`.
+fn parse_inject(arguments: &str, lesson: &CourseLesson) -> Result<Move, Problem> {
+    if let Some((name, duration)) = arguments.rsplit_once(" for ")
+        && let Some(heal_after) = parse_span(duration)
+    {
+        return Ok(Move::Inject(fault_name(name, lesson)?, Some(heal_after)));
+    }
+    Ok(Move::Inject(fault_name(arguments, lesson)?, None))
+}
+
+/// Parses `NAME on` or `NAME off`.
+fn parse_switch(arguments: &str) -> Option<Move> {
+    let arguments = without_full_stop(arguments).to_lowercase();
+    let (name, state) = arguments.rsplit_once(' ')?;
+    let on = match state {
+        "on" => true,
+        "off" => false,
+        _ => return None,
+    };
+    Some(Move::Switch(name.to_owned(), on))
+}
+
+/// Parses words that are separated by commas.
+fn parse_show(arguments: &str) -> Move {
+    let words = without_full_stop(arguments).split(',').map(str::trim);
+    Move::Show(words.filter(|word| !word.is_empty()).map(str::to_owned).collect())
+}
+
+/// Finds a name among the lesson's `faults`, as it is written or else without its full stop.
+fn fault_name(written: &str, lesson: &CourseLesson) -> Result<String, Problem> {
+    for name in [written, without_full_stop(written)] {
+        if lesson.faults.contains_key(name) {
+            return Ok(name.to_owned());
+        }
+    }
+    let known = lesson.faults.keys().map(String::as_str);
+    Err(unknown_name_error(&[], written, "one of the file's `faults`", known))
+}
+
+fn not_a_move(text: &str, verb: &str) -> Problem {
+    let expected = "a line of a script, `run 2s`, `inject FAULT`, `heal FAULT`, `switch NAME on`, \
+                    `count`, `show` or `until CLAIM`";
+    let verb_help = if VERBS.contains(&verb) { None } else { did_you_mean(verb, &VERBS) };
+    Problem {
+        help: verb_help.or(not_a_sentence(text).help),
+        ..Problem::at(&[], format!("`{text}` is not a move"), expected)
     }
 }

@@ -9,17 +9,23 @@ const GUESSING_MAX: f64 = 0.1;
 impl CourseLesson {
     /// Returns two thirds of the questions, or more if guessing would reach that too often.
     pub fn pass_mark(&self) -> usize {
-        // The chance of guessing at least as many answers as the index.
+        let chances = self.guessing_chances();
+        let asked = chances.len() - 1;
+        let two_thirds = Score { right: 0, asked }.needed();
+        (two_thirds..asked).find(|&mark| chances[mark] < GUESSING_MAX).unwrap_or(asked)
+    }
+
+    /// Returns, at each index, the chance of guessing at least that many answers.
+    fn guessing_chances(&self) -> Vec<f64> {
         let mut at_least = vec![1.0];
-        for (_, beat) in self.beats().filter(|it| it.1.is_scored()) {
-            let hit = 1.0 / beat.choices().len() as f64;
+        for beat in self.scored_beats() {
+            let hit_chance = 1.0 / beat.choices().len() as f64;
             at_least.push(0.0);
             for right in (1..at_least.len()).rev() {
-                at_least[right] += hit * (at_least[right - 1] - at_least[right]);
+                let one_short = at_least[right - 1] - at_least[right];
+                at_least[right] += hit_chance * one_short;
             }
         }
-        let asked = at_least.len() - 1;
-        let least = Score { right: 0, asked }.needed();
-        (least..asked).find(|it| at_least[*it] < GUESSING_MAX).unwrap_or(asked)
+        at_least
     }
 }

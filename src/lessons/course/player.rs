@@ -4,35 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::CourseLesson;
-use super::claim::Claim;
-use super::format::{Beat, Choice, Place, Step, Variant, path};
-use super::markup::Phrase;
-use super::picture::Picture;
-use super::runs::{Run, Runs};
-use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::lab::{Problem, Session};
+use super::format::{Beat, Choice, Place, Step};
+use super::markup::{BeatText, Phrase};
+pub(super) use super::turn::Turn;
+use crate::lab::Session;
 use crate::lessons::meter::Meter;
 use crate::lessons::progress::{Answer, LessonProgress};
 use crate::lessons::tutor::Score;
-use crate::sim::Span;
-
-/// One beat as the learner has played it.
-#[derive(Clone, Debug)]
-pub(crate) struct Turn {
-    pub place: Place,
-    before: Runs,
-    after: Runs,
-    /// The motion of the latest moves. Never empty.
-    pub frames: Vec<Picture>,
-    /// The picture that the beat's own text is about.
-    pub subject: Picture,
-    /// The options or actions that were chosen, oldest first, each with whether it was right.
-    pub chosen: Vec<(usize, bool)>,
-    /// A move that did not work, which is a mistake in the lesson.
-    pub problem: Option<Problem>,
-    /// Such a move in the step's setup, which no choice makes good.
-    setup_problem: Option<Problem>,
-}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Player {
@@ -52,79 +30,25 @@ pub(crate) struct Player {
     is_retrying: bool,
 }
 
-/// Tells the meter how much time `runs` runs will simulate for some moves, after a new `setup` if any.
-fn announce(
-    meter: &Meter,
-    lesson: &CourseLesson,
-    runs: usize,
-    setup: Option<&Step>,
-    moves: &[String],
-) {
-    let setup = setup.and_then(|step| step.setup.as_deref()).unwrap_or_default();
-    let each = lesson.length(setup).0 + lesson.length(moves).0;
-    meter.expect_time(Span(each * runs.max(1) as u64));
+/// A question that counts and was not answered correctly.
+pub(crate) struct MissedQuestion<'a> {
+    pub beat: &'a Beat,
+    /// The option that was chosen, unless the question was skipped or not reached.
+    pub choice: Option<usize>,
 }
 
-impl Turn {
-    /// Plays the beat with this index, which must start a run.
-    fn start(lesson: &CourseLesson, index: usize, meter: &Meter) -> Arc<Turn> {
-        let place = lesson.beats().nth(index).map_or((0, 0), |(place, _)| place);
-        Arc::new(Turn::new(lesson, place, None, meter))
-    }
-
-    fn new(lesson: &CourseLesson, place: Place, previous: Option<&Turn>, meter: &Meter) -> Turn {
-        let (index, beat) = place;
-        let step = &lesson.steps[index];
-        let moves = if let Beat::Say { play, .. } = &step.beats[beat] { &play[..] } else { &[] };
-        let (mut after, problem) = match previous {
-            Some(previous) if beat > 0 || step.setup.is_none() => {
-                announce(meter, lesson, previous.after.runs.len(), None, moves);
-                (previous.after.clone(), None)
-            }
-            _ => {
-                announce(meter, lesson, step.runs.len(), Some(step), moves);
-                Runs::new(lesson, step, &step.runs, meter)
-            }
-        };
-        after.report_to(meter);
-        if beat == 0 && previous.is_some() && step.setup.is_none() {
-            after.begin_step();
+/// Returns the index of the beat that follows the decisions which are answered without a gap.
+fn resume_index(lesson: &CourseLesson, answers: &BTreeMap<String, Answer>) -> usize {
+    let mut after_answers = 0;
+    for (index, (_, beat)) in lesson.beats().enumerate() {
+        let Some(key) = beat.key() else { continue };
+        if !answers.contains_key(&key) {
+            break;
         }
-        let (frames, wrong) = after.play(lesson, step, moves, &path(place, &[Field("play")]));
-        let setup_problem = problem.map(|it| it.under(&[Field("steps"), Item(index)]));
-        let problem = setup_problem.clone().or(wrong);
-        let subject = frames[frames.len() - 1].clone();
-        Turn {
-            place,
-            before: after.clone(),
-            after,
-            frames,
-            subject,
-            chosen: Vec::new(),
-            problem,
-            setup_problem,
-        }
+        after_answers = index + 1;
     }
-
-    /// Returns the first of the runs, before or after the choice that was played.
-    pub fn session(&self, is_before: bool) -> &Session {
-        &if is_before { &self.before } else { &self.after }.runs[0].session
-    }
-
-    /// Lists the runs with their titles, before or after the choice that was played.
-    pub fn sessions(&self, is_before: bool) -> Vec<(String, Session)> {
-        let runs = if is_before { &self.before } else { &self.after };
-        runs.runs.iter().map(|run| (run.recorder.title.clone(), run.session.clone())).collect()
-    }
-
-    /// Lists every run, before and after the choice that was played.
-    pub(super) fn runs(&self) -> impl Iterator<Item = &Run> {
-        self.before.runs.iter().chain(&self.after.runs)
-    }
-
-    pub fn picture(&self) -> &Picture {
-        &self.frames[self.frames.len() - 1]
-    }
+    let last_beat = lesson.beats().count() - 1;
+    after_answers.min(last_beat)
 }
 
 impl Player {
@@ -139,15 +63,14 @@ impl Player {
         progress: LessonProgress,
         meter: Meter,
     ) -> Player {
-        let (attempt, answers) = (progress.attempt(), progress.current_answers());
-        let keys = lesson.beats().filter_map(|(place, beat)| Some((place, beat.key()?)));
-        let last = keys.take_while(|(_, key)| answers.contains_key(key)).last().map(|it| it.0);
-        let answered = lesson.beats().take_while(|(place, _)| Some(*place) <= last).count();
-        let target = answered.min(lesson.beats().count() - 1);
+        let attempt = progress.attempt();
+        let answers = progress.current_answers();
+        let target = resume_index(&lesson, &answers);
         let first = lesson.start_of_run(target);
         meter.count_beats(0, target + 1 - first);
+
         let mut player = Player {
-            turns: vec![Turn::start(&lesson, first, &meter)],
+            turns: vec![Arc::new(Turn::start(&lesson, first, &meter))],
             first,
             meter,
             lesson,
@@ -158,7 +81,7 @@ impl Player {
             is_retrying: false,
         };
         player.replay_to(target);
-        player.return_to_failure();
+        player.return_to_failed_attempt();
         player
     }
 
@@ -178,7 +101,7 @@ impl Player {
 
     /// Forgets all turns, and begins with a beat that starts a run.
     fn begin_at(&mut self, index: usize) {
-        self.turns = vec![Turn::start(&self.lesson, index, &self.meter)];
+        self.turns = vec![Arc::new(Turn::start(&self.lesson, index, &self.meter))];
         self.first = index;
         self.is_over = false;
     }
@@ -188,31 +111,46 @@ impl Player {
         self.first + self.turns.len() - 1
     }
 
-    fn return_to_failure(&mut self) {
+    /// Goes to the last page of the latest attempt, if that failed and no other has begun.
+    fn return_to_failed_attempt(&mut self) {
         let attempt = self.progress.finished;
         if attempt == 0 || self.progress.is_passed() || !self.answers.is_empty() {
             return;
         }
-        let mut failed =
-            Player { attempt, answers: self.progress.answers_of(attempt), ..self.clone() };
+
+        let answers = self.progress.answers_of(attempt);
+        let mut failed = Player { attempt, answers, ..self.clone() };
         // The lesson may have had other questions then.
-        let is_answered = |it: &Beat| it.key().is_some_and(|key| failed.answers.contains_key(&key));
-        if !failed.passes() && failed.missed().iter().all(|it| is_answered(it.0)) {
-            failed.replay_to(self.lesson.beats().count() - 1);
-            failed.replay_answer();
-            *self = failed;
+        let has_new_question =
+            failed.lesson.scored_beats().any(|beat| failed.answer_to(beat).is_none());
+        if failed.passes() || has_new_question {
+            return;
         }
+
+        failed.replay_to(self.lesson.beats().count() - 1);
+        failed.replay_answer();
+        *self = failed;
+    }
+
+    /// Returns the answer that counts for a decision in this attempt.
+    fn answer_to(&self, beat: &Beat) -> Option<&Answer> {
+        self.answers.get(&beat.key()?)
+    }
+
+    fn has_right_answer_to(&self, beat: &Beat) -> bool {
+        self.answer_to(beat).is_some_and(|answer| answer.right)
     }
 
     /// Answers as before, without recording anything.
     fn answer_again(&mut self) {
         let progress = self.progress.clone();
         let answers = self.answers.clone();
-        let given = self.beat().key().and_then(|key| answers.get(&key)?.choice);
-        if let Some(index) = given {
-            self.choose(index);
+
+        if let Some(choice) = self.answer_to(self.beat()).and_then(|answer| answer.choice) {
+            self.choose(choice);
         }
         self.skip();
+
         self.progress = progress;
         self.answers = answers;
     }
@@ -243,6 +181,7 @@ impl Player {
         if index < self.first || self.lesson.start_of_run(index) > self.index() + 1 {
             self.begin_at(self.lesson.start_of_run(index));
         }
+
         let start = self.index();
         loop {
             if index > start + 1 {
@@ -252,7 +191,9 @@ impl Player {
                 self.choose(options.iter().position(Choice::is_right).unwrap_or(0));
             }
             self.skip();
-            if index <= self.index() || self.is_over || self.meter.has_stopped() {
+
+            let has_arrived = self.index() >= index;
+            if has_arrived || self.is_over || self.meter.has_stopped() {
                 return &self.turns[index.min(self.index()) - self.first];
             }
             self.next();
@@ -260,11 +201,11 @@ impl Player {
     }
 
     pub fn step(&self) -> &Step {
-        &self.lesson.steps[self.turn().place.0]
+        &self.lesson.steps[self.turn().place.step]
     }
 
     pub fn beat(&self) -> &Beat {
-        &self.step().beats[self.turn().place.1]
+        &self.step().beats[self.turn().place.beat]
     }
 
     /// Returns the number of this beat, from 1, and of all.
@@ -276,33 +217,42 @@ impl Player {
         self.lesson.beats().nth(self.index() + 1).map(|(place, _)| place)
     }
 
-    /// Returns the first of the runs.
+    /// Returns the first of the runs, after the latest choice.
     pub fn session(&self) -> &Session {
-        self.turn().session(false)
+        let is_before = false;
+        self.turn().session(is_before)
     }
 
     pub fn text(&self) -> Phrase {
-        Phrase::of_two(self.beat().texts(), &self.turn().subject).0
+        BeatText::of(self.beat(), &self.turn().subject).phrase
     }
 
     /// Returns the reply to the latest choice, and whether that was right.
     pub fn reply(&self) -> Option<(Phrase, bool)> {
-        let (index, is_right) = *self.turn().chosen.last()?;
-        Some((Phrase::of(self.beat().choices()[index].1, self.turn().picture()), is_right))
+        let (choice, is_right) = *self.turn().chosen.last()?;
+        let (_, reply) = self.beat().choices()[choice];
+        Some((Phrase::of(reply, self.turn().picture()), is_right))
     }
 
     /// Returns whether the learner has yet to answer the question or solve the task.
     pub fn is_open(&self) -> bool {
-        match (self.beat(), self.turn().chosen.last()) {
-            (Beat::Say { .. }, _) | (Beat::Ask { .. }, Some(_)) => false,
-            // A task without a solution must not trap the learner.
-            (beat, Some((_, is_right))) => {
-                !is_right
-                    && (0..beat.choices().len())
-                        .any(|it| !self.turn().chosen.contains(&(it, false)))
+        let turn = self.turn();
+        match self.beat() {
+            Beat::Say { .. } => false,
+            _ if turn.chosen.is_empty() => true,
+            Beat::Ask { .. } => false,
+            Beat::Try { actions, .. } => {
+                // A task without a solution must not trap the learner.
+                let all_failed = (0..actions.len()).all(|action| turn.has_failed_with(action));
+                !turn.is_latest_choice_right() && !all_failed
             }
-            (_, None) => true,
         }
+    }
+
+    /// Returns whether the learner can make a choice now.
+    pub fn accepts_choice(&self) -> bool {
+        // A solved task stays open to the other actions, since each has something to show.
+        !self.is_over && (self.is_open() || self.beat().is_task())
     }
 
     fn record(&mut self, answer: Answer) {
@@ -310,62 +260,22 @@ impl Player {
         if !self.is_retrying {
             self.progress.lesson = self.lesson.outline_hash();
             // A wrong action is an experiment, and no reason for a review.
-            let right = answer.right || matches!(self.beat(), Beat::Try { .. });
+            let right = answer.right || self.beat().is_task();
             self.progress.record_answer(self.attempt, &key, &Answer { right, ..answer.clone() });
         }
         self.answers.entry(key).or_insert(answer);
     }
 
     /// Plays a choice out. Returns whether it is right.
-    fn play(&mut self, index: usize) -> bool {
-        let (lesson, last) = (self.lesson.clone(), self.turns.len() - 1);
-        let turn = Arc::make_mut(&mut self.turns[last]);
-        let step = &lesson.steps[turn.place.0];
-        let (beat, mut problem) = (&step.beats[turn.place.1], None);
-        turn.after.clone_from(&turn.before);
-        turn.after.report_to(&self.meter);
-        let (moves, inside) = match beat {
-            Beat::Try { actions, .. } => {
-                let it = &actions[index];
-                if !it.with.is_empty() || it.scenario.is_some() {
-                    let run = Variant {
-                        with: it.with.clone(),
-                        scenario: it.scenario.clone(),
-                        ..Variant::default()
-                    };
-                    announce(&self.meter, &lesson, 1, Some(step), &it.play);
-                    (turn.after, problem) = Runs::new(&lesson, step, &[run], &self.meter);
-                } else {
-                    announce(&self.meter, &lesson, turn.after.runs.len(), None, &it.play);
-                }
-                (&it.play, [&beat.choice_path(index)[..], &[Field("play")]].concat())
-            }
-            Beat::Ask { play, .. } | Beat::Say { play, .. } => {
-                announce(&self.meter, &lesson, turn.after.runs.len(), None, play);
-                (play, vec![Field("play")])
-            }
-        };
-        (turn.frames, turn.problem) =
-            turn.after.play(&lesson, step, moves, &path(turn.place, &inside));
-        turn.problem = problem
-            .map(|it| it.under(&[Field("steps"), Item(turn.place.0)]))
-            .or(turn.setup_problem.clone())
-            .or(turn.problem.take());
-        let is_right = match beat {
-            Beat::Try { goal, .. } => Claim::all(goal).iter().all(|it| it.holds(turn.picture())),
-            Beat::Ask { options, .. } => options[index].is_right(),
-            Beat::Say { .. } => true,
-        };
-        turn.chosen.push((index, is_right));
-        is_right
+    fn play(&mut self, choice: usize) -> bool {
+        let last = self.turns.len() - 1;
+        Arc::make_mut(&mut self.turns[last]).play(&self.lesson, choice, &self.meter)
     }
 
-    pub fn choose(&mut self, index: usize) {
-        // A solved task stays open to the other actions, since each has something to show.
-        let is_allowed = self.is_open() || matches!(self.beat(), Beat::Try { .. });
-        if is_allowed && !self.is_over && index < self.beat().choices().len() {
-            let right = self.play(index);
-            self.record(Answer { choice: Some(index), right, ..Answer::default() });
+    pub fn choose(&mut self, choice: usize) {
+        if self.accepts_choice() && choice < self.beat().choices().len() {
+            let right = self.play(choice);
+            self.record(Answer { choice: Some(choice), right, ..Answer::default() });
         }
     }
 
@@ -375,19 +285,26 @@ impl Player {
             return;
         }
         self.record(Answer::default());
-        let count = self.beat().choices().len();
-        for index in 0..count {
-            if matches!(self.beat(), Beat::Ask { options, .. } if !options[index].is_right()) {
+
+        // Only playing an action shows whether it is right, so each is tried on a copy.
+        let choice_count = self.beat().choices().len();
+        for choice in 0..choice_count {
+            if let Beat::Ask { options, .. } = self.beat()
+                && !options[choice].is_right()
+            {
                 continue;
             }
             let mut trial = self.clone();
-            if trial.play(index) {
+            let is_right = trial.play(choice);
+            if is_right {
                 *self = trial;
                 return;
             }
         }
-        for index in 0..count {
-            self.play(index);
+
+        // A task without a solution closes once every action has failed.
+        for choice in 0..choice_count {
+            self.play(choice);
         }
     }
 
@@ -396,42 +313,54 @@ impl Player {
         self.progress.lesson = self.lesson.outline_hash();
         self.advance();
         if self.is_retrying {
-            self.go_to_open_question();
+            self.go_to_unanswered_question();
         }
         // Going back from the last page does not begin another attempt.
         if self.is_over && self.progress.finished < self.attempt {
-            for (key, answer) in self.answers.iter().filter(|_| self.is_retrying) {
-                self.progress.record_answer(self.attempt, key, answer);
-            }
-            self.progress.record_result(self.passes());
+            self.finish_attempt();
         }
     }
 
-    fn go_to_open_question(&mut self) {
-        let is_open = |it: &Player| {
-            it.beat().is_scored()
-                && it.beat().key().is_some_and(|key| !it.answers.contains_key(&key))
-        };
-        while !self.is_over && !is_open(self) && !self.meter.has_stopped() {
+    fn finish_attempt(&mut self) {
+        if self.is_retrying {
+            for (key, answer) in &self.answers {
+                self.progress.record_answer(self.attempt, key, answer);
+            }
+        }
+        self.progress.record_result(self.passes());
+    }
+
+    fn is_at_unanswered_question(&self) -> bool {
+        self.beat().is_scored() && self.answer_to(self.beat()).is_none()
+    }
+
+    fn go_to_unanswered_question(&mut self) {
+        while !self.is_over && !self.is_at_unanswered_question() && !self.meter.has_stopped() {
             self.replay_answer();
         }
     }
 
-    /// Lists the questions that count and were not answered correctly, each with the option chosen.
-    pub fn missed(&self) -> Vec<(&Beat, Option<usize>)> {
-        let scored = self.lesson.beats().map(|it| it.1).filter(|it| it.is_scored());
-        let answered = scored.map(|beat| (beat, beat.key().and_then(|it| self.answers.get(&it))));
-        let wrong = answered.filter(|(_, answer)| answer.is_none_or(|it| !it.right));
-        wrong.map(|(beat, answer)| (beat, answer.and_then(|it| it.choice))).collect()
+    pub fn missed(&self) -> Vec<MissedQuestion<'_>> {
+        let mut missed = Vec::new();
+        for beat in self.lesson.scored_beats() {
+            if !self.has_right_answer_to(beat) {
+                let choice = self.answer_to(beat).and_then(|answer| answer.choice);
+                missed.push(MissedQuestion { beat, choice });
+            }
+        }
+        missed
     }
 
     /// Begins another attempt, which keeps the right answers and asks only the missed questions.
     pub fn retry_missed(&mut self) {
-        let missed: Vec<String> = self.missed().iter().filter_map(|it| it.0.key()).collect();
-        self.answers.retain(|key, _| !missed.contains(key));
-        (self.attempt, self.is_retrying) = (self.progress.attempt(), true);
+        let missed_keys: Vec<String> =
+            self.missed().iter().filter_map(|question| question.beat.key()).collect();
+        self.answers.retain(|key, _| !missed_keys.contains(key));
+        self.attempt = self.progress.attempt();
+        self.is_retrying = true;
+
         self.rewind();
-        self.go_to_open_question();
+        self.go_to_unanswered_question();
     }
 
     /// Goes back to the first beat. The first answers still count.
@@ -441,7 +370,8 @@ impl Player {
 
     /// Begins another attempt from the first beat.
     pub fn start_over(&mut self) {
-        (self.attempt, self.is_retrying) = (self.progress.attempt(), false);
+        self.attempt = self.progress.attempt();
+        self.is_retrying = false;
         self.answers.clear();
         self.rewind();
     }
@@ -453,7 +383,8 @@ impl Player {
 
     /// Returns the number of right answers in a row with which the attempt's `retry` ends so far.
     pub fn streak(&self) -> usize {
-        self.progress.retry_results(self.attempt).into_iter().rev().take_while(|it| *it).count()
+        let results = self.progress.retry_results(self.attempt);
+        results.into_iter().rev().take_while(|&is_right| is_right).count()
     }
 
     /// Returns the number of questions that have been answered in the attempt's retry.
@@ -470,14 +401,15 @@ impl Player {
 
     fn advance(&mut self) {
         // What follows a task starts from its solution, even if another action was tried after it.
-        if let Some(&(solution, _)) = self.turn().chosen.iter().rfind(|it| it.1)
-            && self.turn().chosen.last().is_some_and(|it| !it.1)
+        if let Some(solution) = self.turn().latest_right_choice()
+            && !self.turn().is_latest_choice_right()
         {
             self.play(solution);
         }
         if self.is_open() || self.is_over {
             return;
         }
+
         match self.following() {
             Some(place) => {
                 let turn = Turn::new(&self.lesson, place, Some(self.turn()), &self.meter);
@@ -490,7 +422,7 @@ impl Player {
 
     /// Returns whether the learner may go on.
     pub fn may_go_on(&self) -> bool {
-        !self.is_open() || self.turn().chosen.iter().any(|it| it.1)
+        !self.is_open() || self.turn().latest_right_choice().is_some()
     }
 
     /// Returns whether there was a beat to go back to.
@@ -509,10 +441,10 @@ impl Player {
     }
 
     pub fn score(&self) -> Score {
-        let keys = self.lesson.beats().filter(|it| it.1.is_scored()).filter_map(|it| it.1.key());
-        let results: Vec<_> =
-            keys.map(|key| self.answers.get(&key).is_some_and(|it| it.right)).collect();
-        Score { right: results.iter().filter(|it| **it).count(), asked: results.len() }
+        let asked = self.lesson.scored_beats().count();
+        let right =
+            self.lesson.scored_beats().filter(|beat| self.has_right_answer_to(beat)).count();
+        Score { right, asked }
     }
 
     pub fn passes(&self) -> bool {
@@ -523,18 +455,25 @@ impl Player {
     pub fn visit_all(lesson: Arc<CourseLesson>, visit: &mut dyn FnMut(&Player, &[Player])) {
         let mut player = Player::resume(lesson, LessonProgress::default());
         while !player.is_over {
-            let choose = |index| {
-                let mut player = player.clone();
-                player.choose(index);
-                player
-            };
-            let mut outcomes: Vec<_> = (0..player.beat().choices().len()).map(choose).collect();
+            let mut outcomes = player.outcomes();
             visit(&player, &outcomes);
-            match outcomes.iter().position(|it| it.turn().chosen[0].1) {
+
+            match outcomes.iter().position(|outcome| outcome.turn().is_latest_choice_right()) {
                 Some(right) => player = outcomes.swap_remove(right),
                 None => player.skip(),
             }
             player.next();
         }
+    }
+
+    /// Returns a copy of the player for each choice of the beat, in which that choice is made.
+    fn outcomes(&self) -> Vec<Player> {
+        let mut outcomes = Vec::new();
+        for choice in 0..self.beat().choices().len() {
+            let mut outcome = self.clone();
+            outcome.choose(choice);
+            outcomes.push(outcome);
+        }
+        outcomes
     }
 }

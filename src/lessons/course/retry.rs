@@ -22,16 +22,31 @@ pub(crate) fn has_questions(lesson: &str) -> bool {
 }
 
 /// Returns the glossary's names for what these lessons put in bold.
-fn terms(lessons: &[(&str, &str)]) -> BTreeSet<&'static str> {
-    let bold = lessons.iter().flat_map(|it| it.1.split("**").skip(1).step_by(2));
-    bold.filter_map(|it| Some(&*glossary::find(it)?.name)).collect()
+fn bold_terms(lessons: &[(&str, &str)]) -> BTreeSet<&'static str> {
+    let bold_words = lessons.iter().flat_map(|(_, source)| source.split("**").skip(1).step_by(2));
+    bold_words.filter_map(glossary::find).map(|term| &*term.name).collect()
+}
+
+/// Returns the terms that the course introduces only after this lesson.
+fn untaught_terms(lesson: &str) -> BTreeSet<&'static str> {
+    let course = &LESSONS[..COURSE];
+    let position = course.iter().position(|(name, _)| *name == lesson);
+    let (taught, later) = course.split_at(position.map_or(0, |index| index + 1));
+    &bold_terms(later) - &bold_terms(taught)
+}
+
+/// Returns whether a question or one of its options uses any of these terms.
+fn uses_any_term(step: &LessonStep, terms: &BTreeSet<&str>) -> bool {
+    let Some(asked) = step.asked() else { return false };
+    let texts = asked.options.iter().map(released::Choice::text).chain([asked.question]);
+    texts.flat_map(glossary::terms_used_in).any(|term| terms.contains(&*term.name))
 }
 
 /// Lists the bank's questions on the points that were missed: the nearest on each, then the next.
 fn on_missed_points(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
     let mut ranked = Vec::new();
-    for (beat, _) in player.missed() {
-        ranked.extend(retry_links::same_point(lesson, beat).iter().copied().enumerate());
+    for missed in player.missed() {
+        ranked.extend(retry_links::same_point(lesson, missed.beat).iter().copied().enumerate());
     }
     ranked.order_by_key(|(rank, _)| *rank);
     let bank = &review_plan::bank().beats;
@@ -40,52 +55,60 @@ fn on_missed_points(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
 
 /// Lists the questions of a retry in order, except those that use a term of a later lesson.
 pub(super) fn questions(lesson: &str, player: &Player) -> Vec<&'static LessonStep> {
-    let taught = LESSONS[..COURSE].iter().position(|it| it.0 == lesson).map_or(0, |it| it + 1);
-    let untaught = &terms(&LESSONS[taught..COURSE]) - &terms(&LESSONS[..taught]);
-    let is_fair = |step: &&LessonStep| {
-        let mut texts = step
-            .asked()
-            .into_iter()
-            .flat_map(|it| it.options.iter().map(released::Choice::text).chain([it.question]));
-        texts.all(|text| {
-            glossary::terms_used_in(text).iter().all(|it| !untaught.contains(&*it.name))
-        })
-    };
-    let mut listed = BTreeSet::new();
-    let all = on_missed_points(lesson, player).into_iter().chain(review_plan::questions(lesson));
-    all.filter(is_fair).filter(|step| listed.insert(step.name())).collect()
+    let untaught = untaught_terms(lesson);
+    let mut candidates = on_missed_points(lesson, player);
+    candidates.extend(review_plan::questions(lesson));
+
+    let mut questions: Vec<&LessonStep> = Vec::new();
+    for candidate in candidates {
+        let is_listed = questions.iter().any(|listed| listed.name() == candidate.name());
+        if !is_listed && !uses_any_term(candidate, &untaught) {
+            questions.push(candidate);
+        }
+    }
+    questions
 }
 
-fn beat(step: &LessonStep) -> Option<Beat> {
+fn to_choice(option: &released::Choice) -> Choice {
+    let text = option.text().to_owned();
+    if option.is_right() {
+        Choice::Right(text, option.why().to_owned())
+    } else {
+        Choice::Wrong(text, option.reply().to_owned())
+    }
+}
+
+/// Turns a question of the bank into a beat. All but its last sentence become the introduction.
+fn to_beat(step: &LessonStep) -> Option<Beat> {
     let asked = step.asked()?;
-    let (intro, text) =
-        asked.question.split_at(asked.question.rfind(". ").map_or(0, |it| it + ". ".len()));
-    let option = |it: &released::Choice| {
-        if it.is_right() {
-            Choice::Right(it.text().to_owned(), it.why().to_owned())
-        } else {
-            Choice::Wrong(it.text().to_owned(), it.reply().to_owned())
-        }
-    };
+    let last_sentence_start = asked.question.rfind(". ").map_or(0, |stop| stop + ". ".len());
+    let (intro, text) = asked.question.split_at(last_sentence_start);
     Some(Beat::Ask {
         name: asked.name.to_owned(),
         intro: intro.trim_end().to_owned(),
         text: text.to_owned(),
-        options: asked.options.iter().map(option).collect(),
+        options: asked.options.iter().map(to_choice).collect(),
         play: Vec::new(),
     })
 }
 
+/// One order for all learners would favour some position, so it depends on their answers.
+fn shuffle_seed(progress: &LessonProgress) -> u64 {
+    let choices = progress.answers.values().filter_map(|answer| answer.choice);
+    choices.fold(progress.retry_count() as u64, |seed, choice| mix(seed) ^ choice as u64)
+}
+
 /// Returns the next question on a failed lesson, as a lesson of one beat.
-pub(crate) fn next_question(name: &str, lesson: &Player) -> Option<Player> {
-    let all = questions(name, lesson);
-    let mut question = all[lesson.retry_answers().checked_rem(all.len())?].clone();
-    let asked = lesson.progress.retry_count();
-    // One order for all learners would favour some position, so it depends on their answers.
-    let choices = lesson.progress.answers.values().filter_map(|it| it.choice);
-    shuffle_options(&mut question, choices.fold(asked as u64, |seed, it| mix(seed) ^ it as u64));
-    let steps = vec![Step { beats: vec![beat(&question)?], ..Step::default() }];
-    let course_lesson =
-        CourseLesson { steps, puzzle: None, question: None, ..CourseLesson::clone(&lesson.lesson) };
-    Some(Player::resume(Arc::new(course_lesson), LessonProgress::default()))
+pub(crate) fn next_question(name: &str, failed: &Player) -> Option<Player> {
+    let questions = questions(name, failed);
+    if questions.is_empty() {
+        return None;
+    }
+    let mut question = questions[failed.retry_answers() % questions.len()].clone();
+    shuffle_options(&mut question, shuffle_seed(&failed.progress));
+
+    let steps = vec![Step { beats: vec![to_beat(&question)?], ..Step::default() }];
+    let lesson =
+        CourseLesson { steps, puzzle: None, question: None, ..CourseLesson::clone(&failed.lesson) };
+    Some(Player::resume(Arc::new(lesson), LessonProgress::default()))
 }

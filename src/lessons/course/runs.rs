@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::CourseLesson;
 use super::claim::Claim;
 use super::evidence::meaningless;
-use super::format::{Beat, Member, Step, Variant};
+use super::format::{Action, Beat, Member, Step, Variant};
 use super::moves::Move;
 use super::picture::{Picture, STAGES, Scene};
 use super::recorder::Recorder;
@@ -21,7 +21,7 @@ use crate::lab::{FaultStatus, Problem, RunCommand, Scenario, Session};
 use crate::lessons::meter::Meter;
 use crate::sim::kernel::director::Director;
 use crate::sim::script::Sentence;
-use crate::sim::{Instant, Span};
+use crate::sim::{FaultId, Instant, Span};
 
 /// While the clock runs, the picture is read this many times in one move.
 const SLICES: u64 = 200;
@@ -33,11 +33,47 @@ const FRAMES_MAX: usize = 14;
 pub(super) struct Run {
     pub session: Session,
     pub recorder: Recorder,
-    /// The end of the move that lets the clock run, and the time between two pictures of it.
-    running: Option<(Instant, Span)>,
-    /// The stored run of an incident, and the time in it. While only that is shown, the session waits.
-    stored: Option<(IncidentRun, Instant)>,
+    timed_move: Option<TimedMove>,
+    /// While the step shows only this, the session does not advance.
+    stored: Option<StoredRun>,
     meter: Meter,
+}
+
+/// A move that lets the clock run.
+#[derive(Clone, Copy, Debug)]
+struct TimedMove {
+    end: Instant,
+    /// The time between two pictures.
+    slice: Span,
+}
+
+impl TimedMove {
+    fn new(start: Instant, length: Span) -> TimedMove {
+        TimedMove { end: start + length, slice: Span(length.0.div_ceil(SLICES)) }
+    }
+}
+
+/// The stored run of an incident, and the time that the lesson has reached in it.
+#[derive(Clone, Debug)]
+struct StoredRun {
+    run: IncidentRun,
+    now: Instant,
+}
+
+impl StoredRun {
+    fn find(scenario: &Scenario, seed: u64) -> Option<StoredRun> {
+        let run = incidents::of(scenario)?.stored_run(scenario, seed)?;
+        Some(StoredRun { run, now: Instant::ZERO })
+    }
+
+    fn is_past_end(&self) -> bool {
+        self.now > self.run.incident.end()
+    }
+
+    fn so_far(&self) -> IncidentRun {
+        let sample = self.now.0 / PERIOD.0;
+        self.run.clone().until(sample as usize)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -45,148 +81,184 @@ pub(super) struct Runs {
     pub runs: Vec<Run>,
 }
 
+/// Runs that are ready for a beat.
+pub(super) struct Started {
+    pub runs: Runs,
+    /// The first thing that went wrong in their setup.
+    pub problem: Option<Problem>,
+}
+
+/// The result of a beat's moves.
+pub(super) struct Played {
+    /// Never empty.
+    pub frames: Vec<Picture>,
+    /// The first thing that went wrong.
+    pub problem: Option<Problem>,
+}
+
+struct Recording {
+    scenes_by_run: Vec<Vec<Scene>>,
+    /// The first move that failed.
+    failed_move: Option<Problem>,
+    /// The first move that no run needed.
+    idle_move: Option<Problem>,
+}
+
+/// Returns the scenario of one run, with the step's settings and then the variant's.
 pub(super) fn scenario(
     lesson: &CourseLesson,
     step: &Step,
-    run: &Variant,
+    variant: &Variant,
 ) -> Result<Scenario, Problem> {
-    let base = run.scenario.as_ref().or(step.scenario.as_ref()).unwrap_or(&lesson.scenario);
-    let mut all = [&step.with, &run.with].into_iter().filter(|it| !it.is_empty());
-    all.try_fold(base.scenario().clone(), |scenario, settings| {
-        overrides::set(&scenario, settings).map_err(|wrong| {
-            Problem::at(&[Field("with")], wrong.wording.message, wrong.wording.expected)
-        })
-    })
+    let base = variant.scenario.as_ref().or(step.scenario.as_ref()).unwrap_or(&lesson.scenario);
+    let mut scenario = base.scenario().clone();
+    for settings in [&step.with, &variant.with] {
+        if settings.is_empty() {
+            continue;
+        }
+        scenario = overrides::set(&scenario, settings).map_err(|error| {
+            Problem::at(&[Field("with")], error.wording.message, error.wording.expected)
+        })?;
+    }
+    Ok(scenario)
 }
 
 impl CourseLesson {
     /// Returns the longest time for which these moves let the clock run.
     pub(super) fn length(&self, lines: &[String]) -> Span {
-        let length = |line: &String| match Move::read(line, self) {
-            Ok((_, Move::Run(span) | Move::Say(Sentence::Wait(span)))) => span.0,
-            _ => 0,
-        };
-        Span(lines.iter().map(length).sum())
+        let mut total = Span::ZERO;
+        for line in lines {
+            if let Ok((_, parsed)) = Move::read(line, self) {
+                total.0 += parsed.duration().0;
+            }
+        }
+        total
+    }
+
+    /// Returns the longest time for which a beat lets the clock run, whatever is chosen.
+    fn beat_length(&self, beat: &Beat) -> Span {
+        match beat {
+            Beat::Say { play, .. } | Beat::Ask { play, .. } => self.length(play),
+            Beat::Try { actions, .. } => {
+                actions.iter().map(|action| self.length(&action.play)).max().unwrap_or(Span::ZERO)
+            }
+        }
     }
 
     /// Lists the scenario and seed of every run that a learner can start, with how long it can get.
     pub(crate) fn runs(&self) -> Vec<(Scenario, u64, Span)> {
-        let mut all = Vec::new();
+        let mut runs = Vec::new();
+        // The steps of a chunk share the runs that its first step starts.
         for steps in self.steps.chunk_by(|_, next| next.setup.is_none()) {
-            let mut until = self.length(steps[0].setup.as_deref().unwrap_or_default()).0;
-            let mut variants = steps[0].runs.clone();
-            variants.extend(variants.is_empty().then(Variant::default));
+            let first_step = &steps[0];
+            let seed = first_step.seed.unwrap_or(self.seed);
+
+            let mut length = self.length(first_step.setup_moves());
+            let mut variants = first_step.variants();
             for beat in steps.iter().flat_map(|step| &step.beats) {
-                until += match beat {
-                    Beat::Say { play, .. } | Beat::Ask { play, .. } => self.length(play).0,
-                    Beat::Try { actions, .. } => {
-                        let changed = actions
-                            .iter()
-                            .filter(|it| !it.with.is_empty() || it.scenario.is_some());
-                        variants.extend(changed.map(|it| Variant {
-                            with: it.with.clone(),
-                            scenario: it.scenario.clone(),
-                            ..Variant::default()
-                        }));
-                        actions.iter().map(|action| self.length(&action.play).0).max().unwrap_or(0)
-                    }
-                };
+                length.0 += self.beat_length(beat).0;
+                variants.extend(beat.actions().iter().filter_map(Action::restarts_as));
             }
-            let scenarios = variants.iter().filter_map(|it| scenario(self, &steps[0], it).ok());
-            all.extend(scenarios.map(|it| (it, steps[0].seed.unwrap_or(self.seed), Span(until))));
+
+            for variant in &variants {
+                if let Ok(scenario) = scenario(self, first_step, variant) {
+                    runs.push((scenario, seed, length));
+                }
+            }
         }
-        all
+        runs
     }
 }
 
 impl Run {
+    /// Starts a run with the clock stopped.
+    fn new(lesson: &CourseLesson, step: &Step, variant: &Variant, meter: &Meter) -> Run {
+        let scenario = scenario(lesson, step, variant).expect("reading the lesson has tried this");
+        let seed = step.seed.unwrap_or(lesson.seed);
+        let stored = StoredRun::find(&scenario, seed);
+        let session = Session::new(scenario, seed).in_lesson();
+        let vocabulary = Vocabulary::new(&session, lesson.faults.keys().cloned().collect());
+        let recorder = Recorder::new(variant.name.clone(), vocabulary);
+
+        let mut run = Run { session, recorder, timed_move: None, stored, meter: meter.clone() };
+        // A service graph's clients must run from the start, for an incident to keep its times.
+        if run.session.scenario().services().is_none() {
+            run.say(&Sentence::Stop);
+        }
+        run
+    }
+
     fn say(&mut self, sentence: &Sentence) {
         self.session.apply(RunCommand::say(sentence));
     }
 
     fn clock(&self) -> Instant {
-        self.stored.as_ref().map_or(self.session.clock(), |it| it.1)
+        self.stored.as_ref().map_or(self.session.clock(), |stored| stored.now)
     }
 
+    /// Lets the session catch up with the stored run, and take over from it.
     fn leave_stored_run(&mut self) {
-        if let Some((_, now)) = self.stored.take() {
-            self.session.advance_to(now, u64::MAX);
+        if let Some(stored) = self.stored.take() {
+            self.session.advance_to(stored.now, u64::MAX);
         }
     }
 
     fn capture(&mut self, step: &Step) -> Scene {
-        let is_beyond = self.stored.as_ref().is_some_and(|(run, now)| *now > run.incident.end());
-        if is_beyond || !step.cast.iter().all(Member::is_of_incident) {
+        let is_past_end = self.stored.as_ref().is_some_and(StoredRun::is_past_end);
+        let shows_only_incident = step.cast.iter().all(Member::is_of_incident);
+        if is_past_end || !shows_only_incident {
             self.leave_stored_run();
         }
-        let stored = self.stored.as_ref().filter(|_| !step.cast.is_empty());
-        let stored = stored.map(|(run, now)| run.clone().until((now.0 / PERIOD.0) as usize));
-        self.recorder.capture(&self.session, step, stored)
+
+        let stored_so_far = match &self.stored {
+            Some(stored) if !step.cast.is_empty() => Some(stored.so_far()),
+            _ => None,
+        };
+        self.recorder.capture(&self.session, step, stored_so_far)
+    }
+
+    /// Returns the fault that was injected last under this name.
+    fn injected_fault(&self, name: &str) -> Option<FaultId> {
+        let (_, id) = self.recorder.faults.iter().rfind(|(injected, _)| injected == name)?;
+        Some(*id)
+    }
+
+    fn is_healed(&self, id: FaultId) -> bool {
+        let faults = self.session.faults();
+        faults.iter().any(|(fault, status)| fault.id == id && *status == FaultStatus::Healed)
     }
 
     /// Returns whether the run is already as the move would leave it.
-    fn is_idle(&self, it: &Move) -> bool {
-        match it {
-            Move::Switch(name, on) => {
-                self.session.scene().switches.iter().any(|it| (it.0, it.1) == (name, *on))
-            }
-            Move::Heal(name) => {
-                self.recorder.faults.iter().rfind(|it| it.0 == *name).is_some_and(|last| {
-                    let all = self.session.faults();
-                    all.iter().any(|(it, status)| it.id == last.1 && *status == FaultStatus::Healed)
-                })
-            }
+    fn is_idle(&self, next_move: &Move) -> bool {
+        match next_move {
+            Move::Switch(name, on) => self.session.scene().switches.contains(&(name.as_str(), *on)),
+            Move::Heal(name) => self.injected_fault(name).is_some_and(|id| self.is_healed(id)),
             _ => false,
         }
     }
 
-    fn begin(&mut self, lesson: &CourseLesson, it: Move) -> Result<(), Problem> {
-        if !matches!(it, Move::Run(_) | Move::Show(_)) {
+    fn begin(&mut self, lesson: &CourseLesson, next_move: Move) -> Checked {
+        if !matches!(next_move, Move::Run(_) | Move::Show(_)) {
             self.leave_stored_run();
         }
-        let from_now = |now, span: Span| Some((now + span, Span(span.0.div_ceil(SLICES))));
-        match it {
+
+        match next_move {
             Move::Say(sentence) => {
                 self.session.try_sentence(&sentence.to_string())?;
                 self.say(&sentence);
-                if let Sentence::Wait(span) = sentence {
-                    self.running = from_now(self.session.clock(), span);
+                if let Sentence::Wait(length) = sentence {
+                    self.timed_move = Some(TimedMove::new(self.session.clock(), length));
                 }
             }
-            Move::Run(span) => {
+            Move::Run(length) => {
                 if self.session.is_directed() {
                     self.say(&Sentence::Resume);
                 }
-                self.running = from_now(self.clock(), span);
+                self.timed_move = Some(TimedMove::new(self.clock(), length));
             }
-            Move::Inject(name, heal_after) => {
-                let fault = resolve_targets(self.session.scenario(), &lesson.faults[&name]);
-                let planned = PlannedFault {
-                    id: name.clone(),
-                    at: Span::ZERO,
-                    until: None,
-                    fault: fault.clone(),
-                };
-                check_fault_spec(&planned, self.session.scenario())?;
-                if let Some(why) = self.session.refusal(&fault) {
-                    return Err(Problem::at(&[], why, "a fault that can act on this run"));
-                }
-                let id = self.session.apply(RunCommand::Inject { fault, heal_after });
-                self.recorder.faults.extend(id.map(|id| (name, id)));
-            }
-            Move::Heal(name) => {
-                let found = self.recorder.faults.iter().rfind(|it| it.0 == name).map(|it| it.1);
-                let wrong =
-                    || Problem::at(&[], "this fault was not injected", "`inject` before it");
-                self.session.apply(RunCommand::Heal(found.ok_or_else(wrong)?));
-            }
-            Move::Switch(switch, on) => {
-                let known = self.session.scene().switches.into_iter().map(|it| it.0);
-                if !known.clone().any(|it| it == switch) {
-                    return Err(unknown_name_error(&[], &switch, "a switch of this run", known));
-                }
-                self.session.apply(RunCommand::Set { switch, on });
-            }
+            Move::Inject(name, heal_after) => self.inject(lesson, name, heal_after)?,
+            Move::Heal(name) => self.heal(&name)?,
+            Move::Switch(switch, on) => self.set_switch(switch, on)?,
             Move::Count => self.recorder.count_from_here(&self.session),
             Move::Show(words) => self.recorder.show(words),
             Move::Until(_) => {}
@@ -194,135 +266,191 @@ impl Run {
         Ok(())
     }
 
-    /// Moves on a little. Returns whether the move had anything left to do.
+    fn inject(&mut self, lesson: &CourseLesson, name: String, heal_after: Option<Span>) -> Checked {
+        let fault = resolve_targets(self.session.scenario(), &lesson.faults[&name]);
+        let planned =
+            PlannedFault { id: name.clone(), at: Span::ZERO, until: None, fault: fault.clone() };
+        check_fault_spec(&planned, self.session.scenario())?;
+        if let Some(reason) = self.session.refusal(&fault) {
+            return Err(Problem::at(&[], reason, "a fault that can act on this run"));
+        }
+
+        if let Some(id) = self.session.apply(RunCommand::Inject { fault, heal_after }) {
+            self.recorder.faults.push((name, id));
+        }
+        Ok(())
+    }
+
+    fn heal(&mut self, name: &str) -> Checked {
+        let Some(id) = self.injected_fault(name) else {
+            return Err(Problem::at(&[], "this fault was not injected", "`inject` before it"));
+        };
+        self.session.apply(RunCommand::Heal(id));
+        Ok(())
+    }
+
+    fn set_switch(&mut self, switch: String, on: bool) -> Checked {
+        let known: Vec<&str> =
+            self.session.scene().switches.into_iter().map(|(name, _)| name).collect();
+        if !known.contains(&switch.as_str()) {
+            return Err(unknown_name_error(&[], &switch, "a switch of this run", known));
+        }
+        self.session.apply(RunCommand::Set { switch, on });
+        Ok(())
+    }
+
+    /// Advances by one slice of time, or by one event if the clock is stopped. Returns whether the
+    /// move had anything left to do.
     fn advance(&mut self) -> bool {
         let now = self.clock();
-        if let Some((end, slice)) = self.running.filter(|(end, _)| now < *end) {
+        if let Some(TimedMove { end, slice }) = self.timed_move
+            && now < end
+        {
             self.meter.count_time(slice);
-            if let Some((_, clock)) = &mut self.stored {
-                *clock = end.min(now + slice);
+            let target = end.min(now + slice);
+            if let Some(stored) = &mut self.stored {
+                stored.now = target;
                 return true;
             }
-            return self.session.advance_to(end.min(now + slice), u64::MAX);
+            return self.session.advance_to(target, u64::MAX);
         }
-        self.running = None;
-        self.session.is_directed()
-            && !self.session.director().is_some_and(Director::is_quiet)
-            && self.session.step()
+
+        self.timed_move = None;
+        if !self.session.is_directed() || self.session.director().is_some_and(Director::is_quiet) {
+            return false;
+        }
+        self.session.step()
+    }
+
+    fn cancel_timed_move(&mut self) {
+        let cancelled = self.timed_move.take();
+        if cancelled.is_some() && self.session.is_directed() {
+            self.say(&Sentence::Stop);
+        }
     }
 
     /// Records the move that has begun, to its end or until the claims hold. Returns whether they do.
     fn finish(&mut self, step: &Step, until: &[Claim], scenes: &mut Vec<Scene>) -> bool {
         for _ in 0..EVENTS_MAX {
             let scene = self.capture(step);
-            let is_there = !until.is_empty() && until.iter().all(|it| it.holds_in(&scene));
-            scenes.extend((scenes.last() != Some(&scene)).then_some(scene));
-            if is_there && self.running.take().is_some() && self.session.is_directed() {
-                self.say(&Sentence::Stop);
+            let claims_hold = !until.is_empty() && until.iter().all(|claim| claim.holds_in(&scene));
+            if scenes.last() != Some(&scene) {
+                scenes.push(scene);
             }
-            if is_there || self.meter.must_stop() || !self.advance() {
-                return is_there;
+
+            if claims_hold {
+                self.cancel_timed_move();
+                return true;
+            }
+            if self.meter.must_stop() {
+                break;
+            }
+            let has_advanced = self.advance();
+            if !has_advanced {
+                break;
             }
         }
         false
     }
 
-    /// Records the move that has begun until the claims hold, and fails unless they come to do so.
+    /// Records the move that has begun until the claims hold. Fails if they never do.
     fn finish_when(&mut self, step: &Step, claims: &[Claim], scenes: &mut Vec<Scene>) -> Checked {
-        let is_there = self.finish(step, claims, scenes);
-        let shown = Picture { view: step.view, scenes: vec![scenes[scenes.len() - 1].clone()] };
-        claims.iter().find_map(|it| meaningless(it, &shown)).map_or(Ok(()), Err)?;
-        let is_bare = |it: &&Claim| !it.has_test() && !STAGES.contains(&&*it.target);
-        if let Some(claim) = claims.iter().find(is_bare) {
-            let message = format!("`{claim}` claims nothing");
-            return Err(Problem::at(&[], message, format!("a value, as in `{claim} = …`")));
-        }
-        let message = format!("this never holds. At the end: {}", shown.describe());
-        require(is_there, &[], message, "a claim about the step's cast")
-    }
+        let claims_hold = self.finish(step, claims, scenes);
+        let last_scene = scenes[scenes.len() - 1].clone();
+        let picture = Picture { view: step.view, scenes: vec![last_scene] };
 
-    /// Adds the index of each move that does something in this run to `acted`.
-    fn play(
-        &mut self,
-        (lesson, step): (&CourseLesson, &Step),
-        lines: &[String],
-        scenes: &mut Vec<Scene>,
-        acted: &mut BTreeSet<usize>,
-    ) -> Result<(), Problem> {
-        let mut is_under_way = false;
-        for (index, line) in lines.iter().enumerate() {
-            let here = |problem: Problem| Problem { path: vec![Item(index)], ..problem };
-            let (only, it) = Move::read(line, lesson).map_err(here)?;
-            match it {
-                _ if only.is_some_and(|name| name != self.recorder.title) => {}
-                Move::Until(claims) => {
-                    is_under_way = false;
-                    acted.insert(index);
-                    self.finish_when(step, &claims, scenes).map_err(here)?;
-                }
-                it => {
-                    if is_under_way && !matches!(&it, Move::Say(it) if it.is_rule()) {
-                        self.finish(step, &[], scenes);
-                    }
-                    acted.extend((!self.is_idle(&it)).then_some(index));
-                    // After an `until`, the messages that are still in flight wait for the next move.
-                    is_under_way = !matches!(it, Move::Show(_));
-                    self.begin(lesson, it).map_err(here)?;
-                }
+        if let Some(problem) = claims.iter().find_map(|claim| meaningless(claim, &picture)) {
+            return Err(problem);
+        }
+        for claim in claims {
+            if !claim.has_test() && !STAGES.contains(&&*claim.target) {
+                let message = format!("`{claim}` claims nothing");
+                return Err(Problem::at(&[], message, format!("a value, as in `{claim} = …`")));
             }
         }
-        if is_under_way {
+        let message = format!("this never holds. At the end: {}", picture.describe());
+        require(claims_hold, &[], message, "a claim about the step's cast")
+    }
+
+    /// Plays moves, and adds what they show to `scenes`. Adds the index of each move that does
+    /// something in this run to `effective`.
+    fn play(
+        &mut self,
+        lesson: &CourseLesson,
+        step: &Step,
+        lines: &[String],
+        scenes: &mut Vec<Scene>,
+        effective: &mut BTreeSet<usize>,
+    ) -> Checked {
+        // A move is finished only when the next is known, because that may be an `until` or a rule.
+        let mut has_unfinished_move = false;
+        for (index, line) in lines.iter().enumerate() {
+            let at_line = |problem: Problem| Problem { path: vec![Item(index)], ..problem };
+            let (only_run, next_move) = Move::read(line, lesson).map_err(at_line)?;
+            if only_run.is_some_and(|name| name != self.recorder.title) {
+                continue;
+            }
+
+            if let Move::Until(claims) = &next_move {
+                effective.insert(index);
+                self.finish_when(step, claims, scenes).map_err(at_line)?;
+                // The messages that are still in flight wait for the next move.
+                has_unfinished_move = false;
+                continue;
+            }
+
+            if has_unfinished_move && !next_move.is_rule() {
+                self.finish(step, &[], scenes);
+            }
+            if !self.is_idle(&next_move) {
+                effective.insert(index);
+            }
+            has_unfinished_move = !matches!(next_move, Move::Show(_));
+            self.begin(lesson, next_move).map_err(at_line)?;
+        }
+
+        if has_unfinished_move {
             self.finish(step, &[], scenes);
         } else if !lines.is_empty() {
             scenes.push(self.capture(step));
             scenes.dedup();
         }
-        match self.session.director().and_then(|it| it.idle_lines().next()) {
-            Some(_) => Err(Problem::at(&[], "a rule matches no message", "a message that is sent")),
-            None => Ok(()),
-        }
+        self.check_rules_matched()
+    }
+
+    fn check_rules_matched(&self) -> Checked {
+        let idle_rule = self.session.director().and_then(|director| director.idle_lines().next());
+        require(idle_rule.is_none(), &[], "a rule matches no message", "a message that is sent")
     }
 }
 
 impl Runs {
-    /// Starts the runs of a step, with the clock stopped, and plays its setup unseen.
-    pub fn new(
+    /// Starts a run for each variant, with the clock stopped, and plays the step's setup unseen.
+    pub fn start(
         lesson: &CourseLesson,
         step: &Step,
-        runs: &[Variant],
+        variants: &[Variant],
         meter: &Meter,
-    ) -> (Runs, Option<Problem>) {
-        let start = |run: &Variant| {
-            let scenario = scenario(lesson, step, run).expect("reading the lesson has tried this");
-            let seed = step.seed.unwrap_or(lesson.seed);
-            let stored = incidents::of(&scenario).and_then(|it| it.stored_run(&scenario, seed));
-            let (session, stored) =
-                (Session::new(scenario, seed).in_lesson(), stored.map(|it| (it, Instant::ZERO)));
-            let vocabulary = Vocabulary::new(&session, lesson.faults.keys().cloned().collect());
-            let mut run = Run {
-                recorder: Recorder::new(run.name.clone(), vocabulary),
-                session,
-                running: None,
-                stored,
-                meter: meter.clone(),
-            };
-            // A service graph's clients must run from the start, for an incident to keep its times.
-            if run.session.scenario().services().is_none() {
-                run.say(&Sentence::Stop);
-            }
-            run
+    ) -> Started {
+        let mut runs = Runs {
+            runs: variants.iter().map(|variant| Run::new(lesson, step, variant, meter)).collect(),
         };
-        // An action with its own settings starts a run for which the setup was not written.
-        let (is_own, only) = (runs == step.runs, [Variant::default()]);
-        let runs = if runs.is_empty() { &only } else { runs };
-        let mut all = Runs { runs: runs.iter().map(start).collect() };
-        let setup = step.setup.as_deref().unwrap_or_default();
-        let (_, failed, idle) = all.record(lesson, step, setup);
+
+        let setup = step.setup_moves();
+        let recording = runs.record(lesson, step, setup);
         // What follows a `show` stays in the picture.
-        if !setup.iter().any(|it| matches!(Move::read(it, lesson), Ok((_, Move::Show(_))))) {
-            all.begin_step();
+        let has_show =
+            setup.iter().any(|line| matches!(Move::read(line, lesson), Ok((_, Move::Show(_)))));
+        if !has_show {
+            runs.begin_step();
         }
-        (all, failed.or(idle.filter(|_| is_own)).map(|it| it.under(&[Field("setup")])))
+
+        let mut problem = recording.failed_move;
+        // An action with its own settings starts a run for which the setup was not written.
+        if variants == step.variants() {
+            problem = problem.or(recording.idle_move);
+        }
+        Started { runs, problem: problem.map(|problem| problem.under(&[Field("setup")])) }
     }
 
     /// Lets the runs report to another meter from now on.
@@ -334,61 +462,77 @@ impl Runs {
 
     /// Forgets the messages and counts of the step before.
     pub fn begin_step(&mut self) {
-        self.runs.iter_mut().for_each(|run| run.recorder.begin_step(&run.session));
+        for run in &mut self.runs {
+            run.recorder.begin_step(&run.session);
+        }
     }
 
-    /// Plays the moves at `path`. Returns at least one frame, and the first thing that went wrong.
+    /// Plays the moves that are written at `path`.
     pub fn play(
         &mut self,
         lesson: &CourseLesson,
         step: &Step,
         lines: &[String],
         path: &[PathStep],
-    ) -> (Vec<Picture>, Option<Problem>) {
-        let (recordings, failed, idle) = self.record(lesson, step, lines);
-        (frames(step, &recordings), failed.or(idle).map(|it| it.under(path)))
+    ) -> Played {
+        let recording = self.record(lesson, step, lines);
+        let problem = recording.failed_move.or(recording.idle_move);
+        Played {
+            frames: frames(step, &recording.scenes_by_run),
+            problem: problem.map(|problem| problem.under(path)),
+        }
     }
 
-    /// Returns the scenes of each run, the first move that failed, and the first that no run needed.
-    fn record(
-        &mut self,
-        lesson: &CourseLesson,
-        step: &Step,
-        lines: &[String],
-    ) -> (Vec<Vec<Scene>>, Option<Problem>, Option<Problem>) {
-        let (mut recordings, mut failed, mut acted) = (Vec::new(), None, BTreeSet::new());
+    /// Plays the moves in every run, even if they have failed in an earlier one.
+    fn record(&mut self, lesson: &CourseLesson, step: &Step, lines: &[String]) -> Recording {
+        let mut scenes_by_run = Vec::new();
+        let mut failed_move = None;
+        let mut effective = BTreeSet::new();
         for run in &mut self.runs {
             if !lines.is_empty() {
                 run.recorder.begin_moves();
             }
             let mut scenes = vec![run.capture(step)];
-            failed = failed.or(run.play((lesson, step), lines, &mut scenes, &mut acted).err());
-            recordings.push(scenes);
+            let result = run.play(lesson, step, lines, &mut scenes, &mut effective);
+            failed_move = failed_move.or(result.err());
+            scenes_by_run.push(scenes);
         }
-        let idle = (0..lines.len()).find(|index| !acted.contains(index));
-        (recordings, failed, idle.map(|it| self.idle_move(lesson, &lines[it]).under(&[Item(it)])))
+
+        let first_idle = (0..lines.len()).find(|index| !effective.contains(index));
+        let idle_move =
+            first_idle.map(|index| self.idle_problem(lesson, &lines[index]).under(&[Item(index)]));
+        Recording { scenes_by_run, failed_move, idle_move }
     }
 
-    fn idle_move(&self, lesson: &CourseLesson, line: &str) -> Problem {
-        let runs = self.runs.iter().map(|it| &*it.recorder.title).filter(|it| !it.is_empty());
-        match Move::read(line, lesson) {
-            Ok((Some(name), _)) if !runs.clone().any(|it| it == name) => {
-                unknown_name_error(&[], name, "the name of one of the step's `runs`", runs)
-            }
-            _ => {
-                let message = format!("`{line}` changes nothing: the run is already in that state");
-                Problem::at(&[], message, "a move that changes the run")
-            }
+    /// Explains why a move did nothing in any run.
+    fn idle_problem(&self, lesson: &CourseLesson, line: &str) -> Problem {
+        let titles = self.runs.iter().map(|run| run.recorder.title.as_str());
+        let run_names: Vec<&str> = titles.filter(|title| !title.is_empty()).collect();
+        if let Ok((Some(name), _)) = Move::read(line, lesson)
+            && !run_names.contains(&name)
+        {
+            let what = "the name of one of the step's `runs`";
+            return unknown_name_error(&[], name, what, run_names);
         }
+
+        let message = format!("`{line}` changes nothing: the run is already in that state");
+        Problem::at(&[], message, "a move that changes the run")
     }
 }
 
 /// Picks a few frames from the recordings of one or more runs, including the first and the last.
 pub(super) fn frames(step: &Step, recordings: &[Vec<Scene>]) -> Vec<Picture> {
-    let last = recordings.iter().map(Vec::len).max().unwrap_or(1).min(FRAMES_MAX) - 1;
-    let frame = |index: usize| {
-        let scene = |scenes: &Vec<Scene>| scenes[index * (scenes.len() - 1) / last.max(1)].clone();
-        Picture { view: step.view, scenes: recordings.iter().map(scene).collect() }
-    };
-    (0..=last).map(frame).collect()
+    let longest = recordings.iter().map(Vec::len).max().unwrap_or(1);
+    let last_frame = longest.min(FRAMES_MAX) - 1;
+
+    let mut frames = Vec::new();
+    for frame in 0..=last_frame {
+        // Each recording is sampled evenly, whatever its length.
+        let scenes = recordings
+            .iter()
+            .map(|scenes| scenes[frame * (scenes.len() - 1) / last_frame.max(1)].clone())
+            .collect();
+        frames.push(Picture { view: step.view, scenes });
+    }
+    frames
 }

@@ -235,7 +235,8 @@ fn a_retry_asks_only_the_missed_questions_and_counts_as_an_attempt() {
     };
     let mut player = Player::resume(course_lesson("quiz.ron", QUIZ), LessonProgress::default());
     answer(&mut player, &["Guess?", "B?", "C?"]);
-    let missed: Vec<_> = player.missed().iter().map(|(beat, it)| (beat.text(), *it)).collect();
+    let missed: Vec<_> =
+        player.missed().iter().map(|missed| (missed.beat.text(), missed.choice)).collect();
     assert_eq!(missed, [("B?".to_owned(), Some(1)), ("C?".to_owned(), Some(1))]);
 
     let failed = player.progress.clone();
@@ -494,7 +495,7 @@ fn the_shop_recovers_with_two_attempts_and_not_with_three() {
 #[test]
 fn a_resumed_lesson_goes_back_through_the_pictures_that_it_has_skipped() {
     let mut played = template(LessonProgress::default());
-    while played.turn().place.0 == 0 {
+    while played.turn().place.step == 0 {
         played.skip();
         played.next();
     }

@@ -296,7 +296,7 @@ impl Usage {
             let here = path(open.turn().place, &open.beat().choice_path(index));
             self.pointing_choices.extend(misplaced_pointer(choice, open.turn().picture(), &here));
         }
-        let (seen, cast) = (&mut self.steps[open.turn().place.0], &open.step().cast);
+        let (seen, cast) = (&mut self.steps[open.turn().place.step], &open.step().cast);
         for turn in [open].into_iter().chain(outcomes).map(Player::turn) {
             for scene in turn.frames.iter().flat_map(|it| &it.scenes) {
                 seen.actors.extend(scene.actors.iter().map(|it| it.id.clone()));

@@ -166,7 +166,7 @@ impl Deck {
             sentence: Phrase::of(&slide.caption, turn.picture()),
             question: slide.question.as_ref().map(|it| Phrase::of(it, &turn.subject)),
             frames: turn.frames.clone(),
-            cast: lesson.steps[turn.place.0].cast.clone(),
+            cast: lesson.steps[turn.place.step].cast.clone(),
             session,
             runs: turn.sessions(is_asking),
         };
@@ -215,7 +215,7 @@ impl Deck {
 /// Returns whether a run begins after the beat `before`, up to and including `beat`.
 fn begins_run(lesson: &CourseLesson, before: usize, beat: usize) -> bool {
     let mut places = lesson.beats().take(beat + 1).skip(before + 1).map(|it| it.0);
-    places.any(|(step, beat)| beat == 0 && lesson.steps[step].setup.is_some())
+    places.any(|place| lesson.starts_run(place))
 }
 
 /// Runs that are side by side have their titles in the picture.

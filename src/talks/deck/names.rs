@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::Deck;
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lessons::course::format::Place;
 use crate::lessons::course::markup::Phrase;
 use crate::lessons::course::unfounded;
 use crate::lessons::course::usage::Usage;
@@ -24,7 +25,7 @@ impl Deck {
             let [Field("steps"), Item(step), ..] = problem.path[..] else { return None };
             let beat =
                 if let [_, _, Field("beats"), Item(it), ..] = problem.path[..] { it } else { 0 };
-            let first = lesson.beats().position(|(place, _)| place == (step, beat))?;
+            let first = lesson.beats().position(|(place, _)| place == Place { step, beat })?;
             Some(format!("{}: ", self.slides.iter().find(|it| it.index >= first)?.name))
         };
         let problems = find(&Usage::of(Arc::new(lesson.clone()))).into_iter();

@@ -5,27 +5,32 @@ use crate::lessons::course::format::Beat;
 use crate::tui::page::choices::{Choice, Choices, Look};
 
 fn look(screen: &LessonScreen, index: usize) -> Look {
-    let (beat, is_moving) = (screen.player.beat(), screen.played_us.is_some());
-    let chosen = &screen.player.turn().chosen;
-    let is_latest = chosen.last().is_some_and(|it| it.0 == index);
-    match (beat, chosen.iter().find(|it| it.0 == index).map(|it| it.1)) {
-        _ if screen.selected == Some(index) || is_latest && is_moving => Look::Selected,
-        (_, Some(true)) => Look::Right,
-        (_, Some(false)) => Look::Wrong,
-        (Beat::Ask { options, .. }, None) if !chosen.is_empty() => {
-            if options[index].is_right() && !is_moving { Look::Right } else { Look::Other }
-        }
-        _ => Look::Open,
+    let turn = screen.player.turn();
+    let is_moving = screen.played_us.is_some();
+    let is_being_played = is_moving && turn.latest_choice() == Some(index);
+    if screen.selected == Some(index) || is_being_played {
+        return Look::Selected;
     }
+
+    if let Some(is_right) = turn.result_of(index) {
+        return if is_right { Look::Right } else { Look::Wrong };
+    }
+
+    // An answered question reveals its right option once the motion is over.
+    if let Beat::Ask { options, .. } = screen.player.beat()
+        && !turn.chosen.is_empty()
+    {
+        return if options[index].is_right() && !is_moving { Look::Right } else { Look::Other };
+    }
+    Look::Open
 }
 
 fn lay_out(beat: &Beat, look: impl Fn(usize) -> Look, width: u16) -> Choices {
-    let choice = |(index, (text, _)): (usize, (&str, &str))| Choice {
-        number: index + 1,
-        text: text.to_owned(),
-        look: look(index),
-    };
-    Choices::new(&beat.choices().into_iter().enumerate().map(choice).collect::<Vec<_>>(), width)
+    let mut choices = Vec::new();
+    for (index, (label, _)) in beat.choices().into_iter().enumerate() {
+        choices.push(Choice { number: index + 1, text: label.to_owned(), look: look(index) });
+    }
+    Choices::new(&choices, width)
 }
 
 /// Returns the most rows that the choices of a beat can take.

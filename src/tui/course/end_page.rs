@@ -9,8 +9,8 @@ use crate::english;
 use crate::incidents;
 use crate::lab::scenario::builtin;
 use crate::lab::scenario::script::moments::MOMENTS;
-use crate::lessons::course::format::Beat;
-use crate::lessons::course::{markup, retry};
+use crate::lessons::course::player::{MissedQuestion, Player};
+use crate::lessons::course::{CourseLesson, markup, retry};
 use crate::lessons::short_path::Stop;
 use crate::lessons::{self, LESSONS};
 use crate::tui::input::command::Command;
@@ -20,62 +20,118 @@ use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_top, wrapped};
 use crate::tui::widgets::scroll;
+use crate::tui::widgets::spans::Spans;
 use crate::tui::widgets::theme::StyleRole;
 
 const SOURCES: &str = "Sources";
 
-/// Lists the questions that were missed, each with the answer that was given.
-fn missed(screen: &LessonScreen) -> String {
-    let line = |(beat, choice): (&Beat, Option<usize>)| {
-        let choices = beat.choices();
-        let given = choice.and_then(|it| choices.get(it));
-        let given =
-            given.map_or("You skipped it.".to_owned(), |it| format!("You chose: {}.", it.0));
-        format!("✗ {} {given}", markup::plain(&beat.text()))
-    };
-    screen.player.missed().into_iter().map(line).collect::<Vec<_>>().join("\n")
+struct Paragraph {
+    label: &'static str,
+    text: String,
+}
+
+impl Paragraph {
+    fn new(label: &'static str, text: impl Into<String>) -> Paragraph {
+        Paragraph { label, text: text.into() }
+    }
+
+    fn unless_empty(label: &'static str, text: String) -> Option<Paragraph> {
+        if text.is_empty() { None } else { Some(Paragraph { label, text }) }
+    }
+
+    /// Wraps the text, without the label.
+    fn rows(&self, width: u16) -> Vec<Spans> {
+        let style = if self.label == SOURCES { StyleRole::Muted } else { StyleRole::Text };
+        let lines = self.text.lines().flat_map(|line| wrapped(line, width.into()));
+        lines.map(|line| vec![(style, line)]).collect()
+    }
+}
+
+fn verdict(player: &Player) -> Paragraph {
+    let goal = &player.lesson.goal;
+    let score = player.score();
+    if score.asked == 0 {
+        return Paragraph::new("Done", goal);
+    }
+
+    let result = format!(
+        "{} of {} questions right, not counting predictions and tasks.",
+        score.right, score.asked
+    );
+    match player.shortfall() {
+        0 => Paragraph::new("Passed", format!("{result} {goal}")),
+        _ if player.passes() => Paragraph::new("Passed", format!("You passed the retry. {goal}")),
+        1 => Paragraph::new("Almost there", format!("One more question to pass. You got {result}")),
+        _ => {
+            let pass_mark = player.lesson.pass_mark();
+            Paragraph::new("Not passed", format!("{result} You need {pass_mark}."))
+        }
+    }
+}
+
+fn missed_line(question: &MissedQuestion<'_>) -> String {
+    let text = markup::plain(&question.beat.text());
+    let choices = question.beat.choices();
+    match question.choice.and_then(|index| choices.get(index)) {
+        Some((label, _)) => format!("✗ {text} You chose: {label}."),
+        None => format!("✗ {text} You skipped it."),
+    }
+}
+
+/// Lists the missed questions, each with the answer that was given, unless the lesson is passed.
+fn missed_questions(player: &Player) -> Option<Paragraph> {
+    if player.passes() {
+        return None;
+    }
+    let lines: Vec<String> = player.missed().iter().map(missed_line).collect();
+    Some(Paragraph::new("Missed", lines.join("\n")))
+}
+
+/// Returns the title of the built-in file with this name.
+fn built_in_title(files: &[(&str, &'static str)], name: &str) -> Option<&'static str> {
+    let (_, source) = files.iter().find(|(file_name, _)| *file_name == name)?;
+    builtin::field(source, "title")
 }
 
 /// Lists the lesson's exercises and textbook moments, each after its key.
-fn offers(screen: &LessonScreen) -> Vec<String> {
-    let title = |all: &[(&str, &'static str)], name: &String| {
-        all.iter()
-            .find(|it| it.0 == name)
-            .and_then(|it| builtin::field(it.1, "title"))
-            .unwrap_or("")
-    };
-    let lesson = &screen.player.lesson;
-    let exercises = lesson.exercises.iter().map(|it| title(LESSONS, it).to_owned());
-    let moments =
-        lesson.moments.iter().map(|it| format!("Textbook moment: {}", title(MOMENTS, it)));
-    exercises.chain(moments).zip(1..).map(|(title, key)| format!("{key} {title}")).collect()
+fn numbered_offers(lesson: &CourseLesson) -> Vec<String> {
+    let mut titles = Vec::new();
+    for name in &lesson.exercises {
+        titles.push(built_in_title(LESSONS, name).unwrap_or("").to_owned());
+    }
+    for name in &lesson.moments {
+        titles.push(format!("Textbook moment: {}", built_in_title(MOMENTS, name).unwrap_or("")));
+    }
+    titles.iter().zip(1..).map(|(title, key)| format!("{key} {title}")).collect()
 }
 
 /// Says what it takes to pass, unless the lesson is passed.
-fn retry_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
+fn retry_offer(screen: &LessonScreen) -> Option<Paragraph> {
     let player = &screen.player;
     if player.passes() {
         return None;
     }
+
     let has_retried = player.retry_answers() > 0;
-    let text = match player.shortfall() - player.streak() {
+    let answers_needed = player.shortfall() - player.streak();
+    let instruction = match answers_needed {
         _ if !retry::has_questions(&screen.name) => "Answer the missed questions again.".to_owned(),
         1 if !has_retried => "Answer a new question about what you missed.".to_owned(),
         1 => "To pass, get one other question right.".to_owned(),
         count => format!("To pass, get {count} other questions right in a row."),
     };
-    let has_missed = has_retried && player.streak() == 0;
-    Some(("Retry", if has_missed { format!("You missed the last one. {text}") } else { text }))
+
+    let missed_last = has_retried && player.streak() == 0;
+    let preface = if missed_last { "You missed the last one. " } else { "" };
+    Some(Paragraph::new("Retry", format!("{preface}{instruction}")))
 }
 
-fn task_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
-    let task = screen.task()?;
-    let (_, source) = LESSONS.iter().find(|(name, _)| *name == task)?;
-    let title = builtin::field(source, "title")?;
-    Some(("Your turn", format!("{title}. You inject the fault yourself.")))
+fn task_offer(screen: &LessonScreen) -> Option<Paragraph> {
+    let title = built_in_title(LESSONS, screen.task()?)?;
+    Some(Paragraph::new("Your turn", format!("{title}. You inject the fault yourself.")))
 }
 
-fn path_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
+fn path_offer(screen: &LessonScreen) -> Option<Paragraph> {
     let text = match screen.next_stop? {
         Stop::Rest(name) => {
             format!(
@@ -85,44 +141,37 @@ fn path_offer(screen: &LessonScreen) -> Option<(&'static str, String)> {
         }
         _ => "The 30-minute path goes on with the nine failure classes.".to_owned(),
     };
-    Some(("Next", text))
+    Some(Paragraph::new("Next", text))
 }
 
-/// Lists each label with its text.
-pub(super) fn paragraphs(screen: &LessonScreen) -> Vec<(String, String)> {
-    let (lesson, score) = (&screen.player.lesson, screen.player.score());
-    let result = format!(
-        "{} of {} questions right, not counting predictions and tasks.",
-        score.right, score.asked
-    );
-    let verdict = match score.asked {
-        0 => ("Done", lesson.goal.clone()),
-        _ if screen.player.shortfall() == 0 => ("Passed", format!("{result} {}", lesson.goal)),
-        _ if screen.player.passes() => ("Passed", format!("You passed the retry. {}", lesson.goal)),
-        _ if screen.player.shortfall() == 1 => {
-            ("Almost there", format!("One more question to pass. You got {result}"))
-        }
-        _ => ("Not passed", format!("{result} You need {}.", lesson.pass_mark())),
-    };
-    let missed = (!screen.player.passes()).then(|| ("Missed", missed(screen)));
-    let offers = offers(screen).join("\n");
-    let practice = screen.exercise().map(ending::practice);
+fn paragraphs(screen: &LessonScreen) -> Vec<Paragraph> {
+    let lesson = &screen.player.lesson;
     let incident = lesson.incident.as_deref().and_then(incidents::find);
-    let all = [
-        Some(verdict),
+    let next_lesson = screen.next_lesson().map(lessons::label);
+    let candidates = [
+        Some(verdict(&screen.player)),
         retry_offer(screen),
         task_offer(screen),
         path_offer(screen),
-        missed,
-        lesson.takeaway.clone().map(|it| ("Remember", it)),
-        Some(("Terms", lesson.terms().join(", "))).filter(|it| !it.1.is_empty()),
-        Some(("Try it", offers)).filter(|it| !it.1.is_empty()),
-        practice.map(|it| ("Practice", it)),
-        incident.map(|it| ("Real outage", it.title.clone())),
-        screen.next_lesson().map(|it| ("Next", english::capitalised(&lessons::label(it)))),
-        Some((SOURCES, lesson.sources.join("\n"))),
+        missed_questions(&screen.player),
+        lesson.takeaway.as_ref().map(|takeaway| Paragraph::new("Remember", takeaway)),
+        Paragraph::unless_empty("Terms", lesson.terms().join(", ")),
+        Paragraph::unless_empty("Try it", numbered_offers(lesson).join("\n")),
+        screen.exercise().map(|exercise| Paragraph::new("Practice", ending::practice(exercise))),
+        incident.map(|incident| Paragraph::new("Real outage", &incident.title)),
+        next_lesson.map(|label| Paragraph::new("Next", english::capitalised(&label))),
+        Some(Paragraph::new(SOURCES, lesson.sources.join("\n"))),
     ];
-    all.into_iter().flatten().map(|(label, text)| (label.to_owned(), text)).collect()
+    candidates.into_iter().flatten().collect()
+}
+
+/// Returns the whole page as one text, for screen readers.
+pub(super) fn aloud(screen: &LessonScreen) -> String {
+    let texts: Vec<String> = paragraphs(screen)
+        .iter()
+        .map(|Paragraph { label, text }| format!("{label} {text}"))
+        .collect();
+    texts.join(" ")
 }
 
 /// Returns the number of rows that do not fit.
@@ -136,13 +185,13 @@ pub(super) fn draw(
     let page = page::area(area);
     let mut canvas = Canvas { buf, theme: context.theme, area: page };
     canvas.put(page.x, page.y, &title(screen), StyleRole::Title);
-    let body = draw_footer(screen, context, split_top(page, 2).1, &mut canvas, drawn);
+    let (_, below_title) = split_top(page, 2);
+    let body = draw_footer(screen, context, below_title, &mut canvas, drawn);
+
+    let width = ending::text_width(page.width);
     let paragraphs = paragraphs(screen);
-    let rows = ending::rows(paragraphs.iter().map(|(label, text)| {
-        let style = if label == SOURCES { StyleRole::Muted } else { StyleRole::Text };
-        let lines = text.lines().flat_map(|it| wrapped(it, ending::text_width(page.width).into()));
-        (label.as_str(), lines.map(|line| vec![(style, line)]).collect())
-    }));
+    let rows =
+        ending::rows(paragraphs.iter().map(|paragraph| (paragraph.label, paragraph.rows(width))));
     let keys = context.hints().hint(&[Command::UP, Command::DOWN]);
     scroll::draw(&rows, (screen.scroll, &keys), body, &mut canvas)
 }

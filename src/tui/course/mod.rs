@@ -39,26 +39,32 @@ pub(crate) struct LessonScreen {
     played_us: Option<u64>,
     selected: Option<usize>,
     scroll: usize,
-    /// The on-call case in the cast, which takes a moment to deal.
-    dashboard: Option<(Member, Dashboard)>,
+    /// The on-call case in the cast. It is kept because generating it takes a moment.
+    on_call_case: Option<OnCallCase>,
     /// The error in the lesson's file, if an edit made it invalid.
     pub file_error: Option<String>,
     /// What follows the lesson, if the learner is on the 30-minute path.
     pub next_stop: Option<Stop>,
 }
 
+#[derive(Debug)]
+struct OnCallCase {
+    /// The member of the cast for which the case was generated.
+    member: Member,
+    dashboard: Dashboard,
+}
+
 impl LessonScreen {
     pub fn new(name: String, player: Player) -> LessonScreen {
-        let (played_us, selected, dashboard, file_error) = (None, None, None, None);
         let mut screen = LessonScreen {
             name,
             player,
             failed: None,
-            played_us,
-            selected,
+            played_us: None,
+            selected: None,
             scroll: 0,
-            dashboard,
-            file_error,
+            on_call_case: None,
+            file_error: None,
             next_stop: None,
         };
         screen.begin_motion(0);
@@ -83,21 +89,56 @@ impl LessonScreen {
             return requests;
         }
         self.player = before;
-        self.begin_motion(0);
-        self.played_us = None;
+        self.show_at_rest();
         Some(say("Stopped. Nothing has changed."))
     }
 
     /// Plays the frames of the beat, as if `played_us` had passed already.
     fn begin_motion(&mut self, played_us: u64) {
-        let moves = self.player.turn().frames.len() > 1 && !self.player.is_over;
-        (self.played_us, self.selected, self.scroll) = (moves.then_some(played_us), None, 0);
-        let case = self.player.step().cast.iter().find(|it| matches!(it, Member::Dashboard { .. }));
-        if let Some(case) =
-            case.filter(|it| self.dashboard.as_ref().is_none_or(|known| known.0 != **it))
-        {
-            self.dashboard = excerpt::deal(case).map(|seen| (case.clone(), seen));
+        let has_motion = self.player.turn().frames.len() > 1 && !self.player.is_over;
+        self.played_us = has_motion.then_some(played_us);
+        self.selected = None;
+        self.scroll = 0;
+        self.load_on_call_case();
+    }
+
+    /// Shows the beat as it is after its motion.
+    fn show_at_rest(&mut self) {
+        self.begin_motion(0);
+        self.played_us = None;
+    }
+
+    fn load_on_call_case(&mut self) {
+        let cast = &self.player.step().cast;
+        let Some(member) = cast.iter().find(|member| matches!(member, Member::Dashboard { .. }))
+        else {
+            return;
+        };
+        let is_loaded = self.on_call_case.as_ref().is_some_and(|case| case.member == *member);
+        if !is_loaded {
+            self.on_call_case = excerpt::deal(member)
+                .map(|dashboard| OnCallCase { member: member.clone(), dashboard });
         }
+    }
+
+    /// Returns the beat's text or reply, its picture and its open choices, for screen readers.
+    fn beat_aloud(&self) -> String {
+        let player = &self.player;
+        let text = match player.reply() {
+            Some((reply, is_right)) => {
+                let verdict = if is_right { "Right." } else { "No." };
+                format!("{verdict} {}", reply.plain())
+            }
+            None => player.text().plain(),
+        };
+
+        let mut parts = vec![text, player.turn().picture().describe()];
+        if player.is_open() {
+            for (index, (label, _)) in player.beat().choices().into_iter().enumerate() {
+                parts.push(format!("{}: {label}.", index + 1));
+            }
+        }
+        parts.join(" ")
     }
 }
 
@@ -123,10 +164,11 @@ impl Screen for LessonScreen {
     }
 
     fn play(&mut self, real_us: u64, context: &Context<'_>) {
-        let played = self.played_us.filter(|_| !context.options.reduced_motion);
-        self.played_us = played.map(|it| it + real_us.min(FRAME_US));
-        self.played_us =
-            self.played_us.filter(|it| *it < motion::end_us(&self.player.turn().frames));
+        let Some(played_us) = self.played_us else { return };
+        let played_us = played_us + real_us.min(FRAME_US);
+        let is_over = context.options.reduced_motion
+            || played_us >= motion::end_us(&self.player.turn().frames);
+        self.played_us = if is_over { None } else { Some(played_us) };
     }
 
     fn draw(
@@ -144,24 +186,6 @@ impl Screen for LessonScreen {
     }
 
     fn aloud(&self) -> String {
-        let player = &self.player;
-        if player.is_over {
-            return end_page::paragraphs(self)
-                .into_iter()
-                .map(|it| it.0 + " " + &it.1)
-                .collect::<Vec<_>>()
-                .join(" ");
-        }
-        let choices = player.beat().choices().into_iter().zip(1..).filter(|_| player.is_open());
-        let choices = choices.map(|((text, _), key)| format!("{key}: {text}."));
-        let text = player.reply().map_or_else(
-            || player.text().plain(),
-            |(it, is_right)| format!("{} {}", if is_right { "Right." } else { "No." }, it.plain()),
-        );
-        [text, player.turn().picture().describe()]
-            .into_iter()
-            .chain(choices)
-            .collect::<Vec<_>>()
-            .join(" ")
+        if self.player.is_over { end_page::aloud(self) } else { self.beat_aloud() }
     }
 }

@@ -6,8 +6,9 @@ use ratatui::layout::Rect;
 
 use super::figure::{Figure, Shortfall, rows};
 use super::{LessonScreen, choices};
-use crate::lessons::course::format::Beat;
-use crate::lessons::course::markup::{Phrase, Piece};
+use crate::lessons::course::format::{Beat, Place};
+use crate::lessons::course::markup::{BeatText, Phrase, Piece};
+use crate::lessons::course::picture::Picture;
 use crate::lessons::{COURSE, LESSONS};
 use crate::tui::page::{self, draw_last_rows, notice_rows};
 use crate::tui::screen_context::Context;
@@ -24,11 +25,26 @@ use crate::tui::widgets::theme::StyleRole;
 const TALL_FROM: u16 = 34;
 /// From this height of a picture, tables and charts have blank rows.
 const ROOMY_FROM: u16 = 20;
+/// The fewest rows that are reserved for the text above the picture.
+const INTRO_ROWS_MIN: u16 = 2;
 
 pub(super) fn title(screen: &LessonScreen) -> String {
-    let index = LESSONS[..COURSE].iter().position(|it| it.0 == screen.name);
-    let number = index.map(|it| format!("{}  ", it + 1)).unwrap_or_default();
-    number + &screen.player.lesson.title + if screen.failed.is_some() { ": retry" } else { "" }
+    let index = LESSONS[..COURSE].iter().position(|(name, _)| *name == screen.name);
+    let number = index.map(|index| format!("{}  ", index + 1)).unwrap_or_default();
+    let suffix = if screen.failed.is_some() { ": retry" } else { "" };
+    format!("{number}{}{suffix}", screen.player.lesson.title)
+}
+
+/// Returns the most urgent message for the footer, if there is any.
+fn notice(screen: &LessonScreen, context: &Context<'_>) -> Option<String> {
+    if let Some(toast) = context.toast {
+        return Some(toast.to_owned());
+    }
+    if let Some(error) = &screen.file_error {
+        return Some(format!("The file has an error, so this is its last valid version. {error}"));
+    }
+    let problem = screen.player.turn().problem.as_ref()?;
+    Some(format!("This lesson has a mistake here: {}.", problem.message))
 }
 
 /// Draws the keys that fit into the last row, or a notice instead. Returns what is left above.
@@ -39,25 +55,22 @@ pub(super) fn draw_footer(
     canvas: &mut Canvas<'_>,
     drawn: &mut Drawn,
 ) -> Rect {
-    let problem = screen
-        .player
-        .turn()
-        .problem
-        .as_ref()
-        .map(|it| format!("This lesson has a mistake here: {}.", it.message));
-    let error = screen
-        .file_error
-        .as_ref()
-        .map(|it| format!("The file has an error, so this is its last valid version. {it}"));
-    let rest = Footer::of(context).draw(context, page, canvas.buf, drawn);
-    let notice = context.toast.map(str::to_owned).or(error).or(problem);
-    let mut rows = notice_rows(notice.as_deref(), page.width);
-    rows.resize(rows.len().max(1), Spans::new());
-    draw_last_rows(&rows, rest, canvas)
+    let above_keys = Footer::of(context).draw(context, page, canvas.buf, drawn);
+    let mut rows = notice_rows(notice(screen, context).as_deref(), page.width);
+    if rows.is_empty() {
+        rows.push(Spans::new());
+    }
+    draw_last_rows(&rows, above_keys, canvas)
 }
 
 fn bold(pieces: &[Piece]) -> Vec<Piece> {
     pieces.iter().map(|piece| Piece { is_term: true, ..piece.clone() }).collect()
+}
+
+/// The numbers of rows for text above the picture and beneath it.
+struct TextRows {
+    above: u16,
+    beneath: u16,
 }
 
 /// Wraps the texts of a lesson for one page.
@@ -82,12 +95,18 @@ impl Layout<'_> {
     /// Wraps the puzzle, which the lesson opens with.
     fn puzzle(&self) -> Vec<Spans> {
         let lesson = &self.screen.player.lesson;
-        let text = lesson.puzzle.as_ref().or(lesson.question.as_ref());
+        let puzzle = lesson.puzzle.as_ref().or(lesson.question.as_ref());
         // Without its label, it would be read as the caption of the first picture.
-        let text = text.map(|it| format!("Puzzle: {it}")).unwrap_or_default();
+        let text = puzzle.map(|puzzle| format!("Puzzle: {puzzle}")).unwrap_or_default();
         let mut rows = spans::paragraph(StyleRole::Accent, &text, self.width().into());
-        rows.extend((self.is_tall() && !rows.is_empty()).then(Vec::new));
+        if self.is_tall() && !rows.is_empty() {
+            rows.push(Spans::new());
+        }
         rows
+    }
+
+    fn intro(&self, pieces: &[Piece], inks: &[StyleRole]) -> Vec<Spans> {
+        rows(pieces, Vec::new(), inks, self.width())
     }
 
     fn question(&self, pieces: &[Piece], inks: &[StyleRole]) -> Vec<Spans> {
@@ -95,46 +114,110 @@ impl Layout<'_> {
     }
 
     /// Wraps an introduction and its question as one paragraph.
-    fn answered(&self, intro: &[Piece], question: &[Piece]) -> Vec<Spans> {
-        rows(&[intro, &bold(question)].concat(), Vec::new(), &[], self.width())
+    fn answered(&self, text: &BeatText) -> Vec<Spans> {
+        rows(&[text.intro(), &bold(text.question())].concat(), Vec::new(), &[], self.width())
     }
 
     fn reply(&self, reply: &Phrase, is_right: bool, inks: &[StyleRole]) -> Vec<Spans> {
-        let verdict =
+        let (style, mark) =
             if is_right { (StyleRole::Title, "✓ ") } else { (StyleRole::Failure, "✗ ") };
-        rows(&reply.pieces, vec![(verdict.0, verdict.1.to_owned())], inks, self.width())
+        rows(&reply.pieces, vec![(style, mark.to_owned())], inks, self.width())
     }
 
-    /// Returns the rows that a beat needs above the picture and beneath it, whatever is chosen.
-    fn needs(&self, beat: &Beat, is_first: bool) -> (u16, u16) {
+    /// Returns the rows of a beat's longest reply, or `None` if it has no choices.
+    fn longest_reply(&self, beat: &Beat, picture: &Picture) -> Option<u16> {
+        // Both marks have the same width.
+        let is_right = true;
+        let replies = beat.choices().into_iter().map(|(_, reply)| Phrase::of(reply, picture));
+        replies.map(|reply| self.reply(&reply, is_right, &[]).len() as u16).max()
+    }
+
+    /// Returns the rows that a beat needs, whatever is chosen.
+    fn beat_rows(&self, beat: &Beat, place: Place) -> TextRows {
         let picture = self.screen.player.turn().picture();
-        let [above, beneath] = beat.texts().map(|it| Phrase::of(it, picture));
-        let puzzle = if is_first { self.puzzle().len() } else { 0 };
-        let intro = (puzzle + rows(&above.pieces, Vec::new(), &[], self.width()).len()) as u16;
-        let question = self.question(&beneath.pieces, &[]).len() as u16;
-        let reply =
-            |it: &(&str, &str)| self.reply(&Phrase::of(it.1, picture), true, &[]).len() as u16;
-        let Some(reply) = beat.choices().iter().map(reply).max() else { return (intro, 0) };
-        let choices = 1 + choices::height(beat, self.page.width) + self.gap();
+        let [intro, question] = beat.texts().map(|text| Phrase::of(text, picture));
+        let puzzle_rows = if place == Place::FIRST { self.puzzle().len() } else { 0 };
+        let intro_rows = (puzzle_rows + self.intro(&intro.pieces, &[]).len()) as u16;
+        let Some(reply_rows) = self.longest_reply(beat, picture) else {
+            return TextRows { above: intro_rows, beneath: 0 };
+        };
+
+        let question_rows = self.question(&question.pieces, &[]).len() as u16;
+        let choice_rows = 1 + choices::height(beat, self.page.width) + self.gap();
         if self.is_tall() {
-            (intro, choices + question + 1 + reply)
-        } else {
-            let (text, split) = Phrase::of_two(beat.texts(), picture);
-            let answered = self.answered(&text.pieces[..split], &text.pieces[split..]);
-            // It may use the blank row above the picture, which then needs no less room.
-            let answered = (puzzle + answered.len()).saturating_sub(1) as u16;
-            (intro.max(question).max(answered), choices + question.max(reply))
+            let beneath = choice_rows + question_rows + 1 + reply_rows;
+            return TextRows { above: intro_rows, beneath };
+        }
+
+        let answered = self.answered(&BeatText::of(beat, picture));
+        // The answered question may use the blank row above the picture, so that the picture does
+        // not lose a row.
+        let answered_rows = (puzzle_rows + answered.len()).saturating_sub(1) as u16;
+        TextRows {
+            above: intro_rows.max(question_rows).max(answered_rows),
+            beneath: choice_rows + question_rows.max(reply_rows),
         }
     }
 
     /// Returns the rows that any beat of the step needs, so that the picture stays where it is.
-    fn kept(&self) -> (u16, u16) {
+    fn reserved_rows(&self) -> TextRows {
         let player = &self.screen.player;
-        let beats = player.step().beats.iter().enumerate();
-        let needs =
-            beats.map(|(index, it)| self.needs(it, (player.turn().place.0, index) == (0, 0)));
-        needs.fold((2, 0), |most, it| (most.0.max(it.0), most.1.max(it.1)))
+        let mut reserved = TextRows { above: INTRO_ROWS_MIN, beneath: 0 };
+        for (index, beat) in player.step().beats.iter().enumerate() {
+            let needed = self.beat_rows(beat, Place { beat: index, ..player.turn().place });
+            reserved.above = reserved.above.max(needed.above);
+            reserved.beneath = reserved.beneath.max(needed.beneath);
+        }
+        reserved
     }
+
+    /// Draws the puzzle and the introduction in `above`, and the question in `beneath` unless it has
+    /// moved up. Returns what is left of `beneath`.
+    fn draw_text(
+        &self,
+        text: &BeatText,
+        inks: &[StyleRole],
+        mut above: Rect,
+        beneath: Rect,
+        canvas: &mut Canvas<'_>,
+    ) -> Rect {
+        let turn = self.screen.player.turn();
+        if turn.place == Place::FIRST {
+            above = draw_rows(&self.puzzle(), above, canvas);
+        }
+
+        let is_answered = !turn.chosen.is_empty();
+        if is_answered && !self.is_tall() {
+            draw_rows(&self.answered(text), above, canvas);
+            return beneath;
+        }
+
+        // After an answer, the colours belong to the pointers of the reply.
+        let inks = if is_answered { &[] } else { inks };
+        draw_rows(&self.intro(text.intro(), inks), above, canvas);
+        let below_question = draw_rows(&self.question(text.question(), inks), beneath, canvas);
+        let (_, below_gap) = split_top(below_question, self.gap());
+        below_gap
+    }
+}
+
+/// Draws the step's cast in the canvas's area, and marks what the phrase points at.
+fn draw_picture(
+    screen: &LessonScreen,
+    pointing: &Phrase,
+    context: &Context<'_>,
+    canvas: &mut Canvas<'_>,
+) -> Shortfall {
+    let figure = Figure {
+        frames: &screen.player.turn().frames,
+        cast: &screen.player.step().cast,
+        dashboard: screen.on_call_case.as_ref().map(|case| &case.dashboard),
+        played_us: screen.played_us,
+        pointing,
+        is_roomy: canvas.area.height >= ROOMY_FROM,
+        is_centred: false,
+    };
+    figure.draw(context, canvas)
 }
 
 pub(super) fn draw(
@@ -144,50 +227,44 @@ pub(super) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) -> Shortfall {
-    let (page, player) = (page::area(area), &screen.player);
-    let (layout, mut canvas) =
-        (Layout { screen, page }, Canvas { buf, theme: context.theme, area: page });
-    page::draw_header(&title(screen), screen.dots(), page, &mut canvas);
-    let body =
-        draw_footer(screen, context, split_top(page, 1 + layout.gap()).1, &mut canvas, drawn);
-    let (text, split) = Phrase::of_two(player.beat().texts(), &player.turn().subject);
-    let (reply, (above, beneath)) = (player.reply(), layout.kept());
-    let (mut top, rest) = split_top(body, above + 1);
+    let player = &screen.player;
+    let page = page::area(area);
+    let layout = Layout { screen, page };
+    let mut canvas = Canvas { buf, theme: context.theme, area: page };
 
-    canvas.area = Rect { height: rest.height.saturating_sub(beneath), ..rest };
-    let figure = Figure {
-        frames: &player.turn().frames,
-        cast: &player.step().cast,
-        dashboard: screen.dashboard.as_ref().map(|it| &it.1),
-        played_us: screen.played_us,
-        pointing: reply.as_ref().map_or(&text, |it| &it.0),
-        is_roomy: canvas.area.height >= ROOMY_FROM,
-        is_centred: false,
-    };
-    let has_cast = !player.step().cast.is_empty();
-    let shown = if has_cast { figure.draw(context, &mut canvas) } else { Shortfall::default() };
-    let used = shown.height.min(canvas.area.height) + u16::from(has_cast);
+    page::draw_header(&title(screen), screen.dots(), page, &mut canvas);
+    let (_, below_header) = split_top(page, 1 + layout.gap());
+    let body = draw_footer(screen, context, below_header, &mut canvas, drawn);
+
+    let text = BeatText::of(player.beat(), &player.turn().subject);
+    let reply = player.reply();
+    let reserved = layout.reserved_rows();
+    let (intro_area, below_intro) = split_top(body, reserved.above + 1);
+
+    // The picture is drawn first, because it decides the colours of the words that point at it.
+    let mut shortfall = Shortfall::default();
+    let mut picture_rows = 0;
+    if !player.step().cast.is_empty() {
+        let height = below_intro.height.saturating_sub(reserved.beneath);
+        canvas.area = Rect { height, ..below_intro };
+        let pointing = reply.as_ref().map_or(&text.phrase, |(reply, _)| reply);
+        shortfall = draw_picture(screen, pointing, context, &mut canvas);
+        picture_rows = shortfall.height.min(canvas.area.height) + 1;
+    }
     canvas.area = body;
 
-    let (intro, question) = text.pieces.split_at(split);
-    let inks = if reply.is_none() { &shown.inks[..] } else { &[] };
-    let mut bottom = split_top(rest, used).1;
-    if player.turn().place == (0, 0) {
-        top = draw_rows(&layout.puzzle(), top, &mut canvas);
-    }
-    if reply.is_some() && !layout.is_tall() {
-        draw_rows(&layout.answered(intro, question), top, &mut canvas);
-    } else {
-        draw_rows(&rows(intro, Vec::new(), inks, layout.width()), top, &mut canvas);
-        bottom = draw_rows(&layout.question(question, inks), bottom, &mut canvas);
-        bottom = split_top(bottom, layout.gap()).1;
-    }
+    let (_, below_picture) = split_top(below_intro, picture_rows);
+    let choices_area =
+        layout.draw_text(&text, &shortfall.inks, intro_area, below_picture, &mut canvas);
     let choices = choices::current(screen, page.width);
-    drawn.rows.extend(choices.places(bottom));
-    bottom = draw_rows(&choices.rows, bottom, &mut canvas);
-    if let Some((reply, is_right)) = reply.filter(|_| screen.played_us.is_none()) {
-        let below = split_top(bottom, layout.gap()).1;
-        draw_rows(&layout.reply(&reply, is_right, &shown.inks), below, &mut canvas);
+    drawn.rows.extend(choices.places(choices_area));
+    let below_choices = draw_rows(&choices.rows, choices_area, &mut canvas);
+
+    if let Some((reply, is_right)) = reply
+        && screen.played_us.is_none()
+    {
+        let (_, reply_area) = split_top(below_choices, layout.gap());
+        draw_rows(&layout.reply(&reply, is_right, &shortfall.inks), reply_area, &mut canvas);
     }
-    shown
+    shortfall
 }

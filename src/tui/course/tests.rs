@@ -7,7 +7,7 @@ use ratatui::style::Modifier;
 use super::check::text_in;
 use super::figure::{Figure, Shortfall};
 use super::{LEAD_US, LessonScreen, page};
-use crate::lessons::course::markup::{Phrase, Piece};
+use crate::lessons::course::markup::{BeatText, Phrase, Piece};
 use crate::lessons::course::player::Player;
 use crate::lessons::{COURSE, LESSONS, START};
 use crate::tui::input::{Code, Event, Mouse};
@@ -175,15 +175,14 @@ fn an_answered_question_keeps_its_premise_and_its_picture() {
             if outcomes.is_empty() {
                 return;
             }
-            let (text, split) = Phrase::of_two(open.beat().texts(), &open.turn().subject);
-            let (intro, question) = text.pieces.split_at(split);
+            let text = BeatText::of(open.beat(), &open.turn().subject);
             for size in [(80, 24), (80, 28), (100, 30), (120, 36)] {
                 let (_, before) = at_rest(&state, open, size);
                 for answered in outcomes {
                     let place = format!("{name}, beat {}, at {size:?}", open.position().0);
                     let (page, after) = at_rest(&state, answered, size);
                     let (reply, _) = answered.reply().expect("it is answered");
-                    for part in [intro, question, &reply.pieces] {
+                    for part in [text.intro(), text.question(), &reply.pieces] {
                         assert!(page.contains(&unspaced(part)), "{place}: {}", unspaced(part));
                     }
                     assert_eq!(after.picture.y, before.picture.y, "{place}");
