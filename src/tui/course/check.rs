@@ -9,7 +9,7 @@ use ratatui::layout::Rect;
 use super::{LessonScreen, page};
 use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::Problem;
-use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
 use crate::lessons::course::format::{Member, path};
 use crate::lessons::course::picture::STAGES;
 use crate::lessons::course::player::Player;
@@ -25,129 +25,178 @@ const SIZES: [(u16, u16); 2] = [(80, 24), (120, 36)];
 
 type Terms = BTreeSet<&'static str>;
 
-fn names(terms: Vec<String>) -> impl Iterator<Item = &'static str> {
-    terms.into_iter().filter_map(|it| Some(&*glossary::find(&it)?.name))
+/// Returns the glossary's names for those of these words that it has.
+fn glossary_names(words: &[String]) -> Terms {
+    words.iter().filter_map(|word| glossary::find(word)).map(|term| &*term.name).collect()
 }
 
-/// Lists the terms that the course introduces before `own`. A lesson outside the course follows all of
-/// it, but its learners do not yet know the terms that it introduces itself.
-fn known_before(own: &CourseLesson) -> Terms {
-    let course = LESSONS[..COURSE].iter().filter_map(|(name, text)| course::read(name, text).ok());
-    let course: Vec<CourseLesson> = course.take_while(|it| it.title != own.title).collect();
-    let mut known: Terms = course.iter().flat_map(|it| names(it.terms())).collect();
-    if course.len() == COURSE {
-        names(own.terms()).for_each(|it| _ = known.remove(it));
-    }
-    known
+/// Lists the terms that the course introduces before `lesson`. A lesson outside the course follows
+/// all of it, but its learners do not yet know the terms that it introduces itself.
+fn known_before(lesson: &CourseLesson) -> Terms {
+    let earlier_lessons: Vec<CourseLesson> = LESSONS[..COURSE]
+        .iter()
+        .filter_map(|(name, text)| course::read(name, text).ok())
+        .take_while(|earlier| earlier.title != lesson.title)
+        .collect();
+    let known: Terms =
+        earlier_lessons.iter().flat_map(|earlier| glossary_names(&earlier.terms())).collect();
+
+    let is_outside_course = earlier_lessons.len() == COURSE;
+    if is_outside_course { &known - &glossary_names(&lesson.terms()) } else { known }
 }
 
 pub(super) fn text_in(buf: &Buffer, area: Rect) -> Vec<String> {
     area.rows().map(|row| row.positions().map(|at| buf[at].symbol()).collect()).collect()
 }
 
-fn look(
+/// Finds a term of the glossary in these rows that is not yet known.
+fn unknown_term(rows: &[String], known: &Terms) -> Option<&'static str> {
+    // Words in different columns do not form a term.
+    let columns = rows.iter().flat_map(|row| row.split("  "));
+    let mut terms = columns.flat_map(glossary::terms_used_in).map(|term| &*term.name);
+    terms.find(|term| !known.contains(term))
+}
+
+/// Draws the page at one size, and returns the first thing that is wrong with it.
+fn check_page(
     screen: &LessonScreen,
     context: &Context<'_>,
     known: &Terms,
     (width, height): (u16, u16),
-) -> Option<(String, &'static str)> {
+) -> Option<Problem> {
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
-    let shown = page::draw(screen, context, buf.area, &mut buf, &mut Drawn::default());
-    let rows = text_in(&buf, shown.picture);
-
-    // Words in different columns do not form a term.
-    let mut terms = rows.iter().flat_map(|row| row.split("  ")).flat_map(glossary::terms_used_in);
-    let (message, expected) = if shown.overflows || text_in(&buf, buf.area).concat().contains('…')
-    {
-        (
-            "this does not fit on the screen".to_owned(),
-            "a smaller cast, or shorter names and choices",
-        )
-    } else if let Some(target) = shown.missing.first() {
-        (
-            format!("this points at `{target}`, which is not on the screen"),
-            "a smaller cast, another view, or the text that the picture has",
-        )
-    } else if shown.has_hidden_message {
-        ("a message has no room for its label".to_owned(), "`view: Sequence`")
-    } else {
-        let term = terms.find(|it| !known.contains(&*it.name))?;
-        (
-            format!("the picture shows the term \"{}\" before it is introduced", term.name),
-            "the term in bold, in this beat or before",
-        )
+    let shortfall = page::draw(screen, context, buf.area, &mut buf, &mut Drawn::default());
+    let warning = |message: &str, expected: &str| {
+        Some(Problem::at(&[], format!("at {width}x{height}, {message}"), expected))
     };
-    Some((format!("at {width}x{height}, {message}"), expected))
+
+    if shortfall.overflows || text_in(&buf, buf.area).concat().contains('…') {
+        return warning(
+            "this does not fit on the screen",
+            "a smaller cast, or shorter names and choices",
+        );
+    }
+    if let Some(target) = shortfall.missing.first() {
+        return warning(
+            &format!("this points at `{target}`, which is not on the screen"),
+            "a smaller cast, another view, or the text that the picture has",
+        );
+    }
+    if shortfall.has_hidden_message {
+        return warning("a message has no room for its label", "`view: Sequence`");
+    }
+    if let Some(term) = unknown_term(&text_in(&buf, shortfall.picture), known) {
+        return warning(
+            &format!("the picture shows the term \"{term}\" before it is introduced"),
+            "the term in bold, in this beat or before",
+        );
+    }
+    None
+}
+
+fn check_dashboard(member: &Member) -> Option<Problem> {
+    let Member::Dashboard { case, probed, .. } = member else { return None };
+    let Some(dashboard) = excerpt::deal(member) else {
+        let message = format!("there is no on-call case {case}");
+        return Some(Problem::at(&[Field("case")], message, "a number that `oncall` accepts"));
+    };
+
+    let probed = probed.as_deref()?;
+    let system = dashboard.telemetry.system;
+    let nodes: Vec<&str> = system.nodes().map(|node| system.name(node)).collect();
+    if nodes.contains(&probed) {
+        return None;
+    }
+    Some(unknown_name_error(&[Field("probed")], probed, "a node of this case", nodes))
 }
 
 /// Lists the dashboards whose case or probed node does not exist.
 pub(crate) fn unknown_names(lesson: &CourseLesson) -> Vec<Problem> {
-    let wrong = |member: &Member| {
-        let Member::Dashboard { case, probed, .. } = member else { return None };
-        let Some(dashboard) = excerpt::deal(member) else {
-            let message = format!("there is no on-call case {case}");
-            return Some(Problem::at(&[Field("case")], message, "a number that `oncall` accepts"));
-        };
-        let system = dashboard.telemetry.system;
-        let nodes: Vec<&str> = system.nodes().map(|it| system.name(it)).collect();
-        let name = probed.as_deref().filter(|it| !nodes.contains(it))?;
-        Some(unknown_name_error(&[Field("probed")], name, "a node of this case", nodes))
-    };
     let mut problems = Vec::new();
-    for (k, step) in lesson.steps.iter().enumerate() {
-        problems.extend(step.cast.iter().enumerate().filter_map(|(index, member)| {
-            Some(wrong(member)?.under(&[Field("steps"), Item(k), Field("cast"), Item(index)]))
-        }));
+    for (step_index, step) in lesson.steps.iter().enumerate() {
+        for (member_index, member) in step.cast.iter().enumerate() {
+            if let Some(problem) = check_dashboard(member) {
+                let path = [Field("steps"), Item(step_index), Field("cast"), Item(member_index)];
+                problems.push(problem.under(&path));
+            }
+        }
     }
     problems
 }
 
+/// Draws beats on one screen, and collects the warnings.
+struct Checker<'a> {
+    screen: LessonScreen,
+    context: &'a Context<'a>,
+    /// The terms that have been introduced so far.
+    known: Terms,
+    warnings: Vec<Problem>,
+}
+
+impl Checker<'_> {
+    /// Checks a beat before a choice is made, and after each.
+    fn check_beat(&mut self, player: &Player, outcomes: &[Player]) {
+        let place = player.turn().place;
+        let beat = player.beat();
+        self.known.extend(glossary_names(&markup::terms(&beat.text())));
+
+        self.check_turn(player, &path(place, &[Field("text")]));
+        for (index, outcome) in outcomes.iter().enumerate() {
+            self.check_turn(outcome, &path(place, &beat.choice_path(index)));
+        }
+    }
+
+    /// Adds at most one warning for what `player` shows now, and none that its step already has.
+    fn check_turn(&mut self, player: &Player, path: &[PathStep]) {
+        // What the run does not have is an error, and needs no warning as well.
+        let phrase = player.reply().map_or_else(|| player.text(), |(reply, _)| reply);
+        if course::untrue(&phrase, player.turn().picture(), &[]).is_some() {
+            return;
+        }
+
+        let Some(warning) = self.check_frames(player) else { return };
+        let step_path = &path[..2];
+        let is_repeated = self.warnings.iter().any(|earlier| {
+            earlier.message == warning.message && earlier.path.starts_with(step_path)
+        });
+        if !is_repeated {
+            self.warnings.push(warning.under(path));
+        }
+    }
+
+    /// Returns the first warning for the page at rest, or else for the latest frame that has one.
+    fn check_frames(&mut self, player: &Player) -> Option<Problem> {
+        self.screen.player = player.clone();
+        self.screen.begin_motion(0);
+
+        let frame_ends = motion::frame_ends(&player.turn().frames);
+        let mut moments = vec![None];
+        moments.extend(frame_ends.into_iter().rev().map(Some));
+        for played_us in moments {
+            self.screen.played_us = played_us;
+            for size in SIZES {
+                if let Some(warning) = check_page(&self.screen, self.context, &self.known, size) {
+                    return Some(warning);
+                }
+            }
+        }
+        None
+    }
+}
+
 /// Lists what depends on how we draw and label things, and so can only be a warning.
 pub(crate) fn check(lesson: Arc<CourseLesson>, context: &Context<'_>) -> Vec<Problem> {
-    let (mut known, mut problems) = (known_before(&lesson), Vec::new());
+    let mut known = known_before(&lesson);
     // The chain names its stages from the start, also in the lesson that defines them.
     known.extend(STAGES);
-    let mut screen =
-        LessonScreen::new(String::new(), Player::resume(lesson.clone(), LessonProgress::default()));
+    let first_beat = Player::resume(lesson.clone(), LessonProgress::default());
+    let screen = LessonScreen::new(String::new(), first_beat);
+    let mut checker = Checker { screen, context, known, warnings: Vec::new() };
+
     let mut usage = Usage::new(lesson.clone());
-    Player::visit_all(lesson, &mut |open, outcomes| {
-        usage.observe(open, outcomes);
-        known.extend(names(markup::terms(&open.beat().text())));
-        let insides = (0..).map(|index| open.beat().choice_path(index).to_vec());
-        for (player, inside) in
-            [(open, vec![Field("text")])].into_iter().chain(outcomes.iter().zip(insides))
-        {
-            // What the run does not have is an error, and needs no warning as well.
-            let pointing = player.reply().map_or_else(|| player.text(), |it| it.0);
-            if course::untrue(&pointing, player.turn().picture(), &[]).is_some() {
-                continue;
-            }
-            screen.player = player.clone();
-            screen.begin_motion(0);
-            // The end of each frame, and then the page at rest.
-            let mut found = None;
-            for played_us in motion::frame_ends(&screen.player.turn().frames)
-                .into_iter()
-                .map(Some)
-                .chain([None])
-                .rev()
-            {
-                screen.played_us = played_us;
-                let seen = SIZES.map(|size| look(&screen, context, &known, size));
-                found = found.or(seen.into_iter().flatten().next());
-            }
-            let path = path(open.turn().place, &inside);
-            let is_new = |(message, _): &(String, _)| {
-                problems
-                    .iter()
-                    .all(|it: &Problem| it.message != *message || it.path[..2] != path[..2])
-            };
-            problems.extend(
-                found
-                    .filter(is_new)
-                    .map(|(message, expected)| Problem::at(&path, message, expected)),
-            );
-        }
+    Player::visit_all(lesson, &mut |player, outcomes| {
+        usage.observe(player, outcomes);
+        checker.check_beat(player, outcomes);
     });
-    [usage.warnings(), usage.misplaced_pointers(), problems].concat()
+    [usage.warnings(), usage.misplaced_pointers(), checker.warnings].concat()
 }

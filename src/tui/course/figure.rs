@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::lessons::course::format::Member;
@@ -18,8 +19,9 @@ use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::{Spans, reflow};
 use crate::tui::widgets::theme::StyleRole;
 
-/// The fewest and the most rows for the chart of an incident.
-const HISTORY_ROWS: (u16, u16) = (4, 10);
+/// The fewest rows for the chart of an incident.
+const HISTORY_ROWS_MIN: u16 = 4;
+const HISTORY_ROWS_MAX: u16 = 10;
 
 /// What a page could not show.
 #[derive(Debug, Default)]
@@ -38,11 +40,13 @@ pub(crate) struct Shortfall {
 
 /// Wraps pieces of a phrase. Words that point have their pointer's colour, if `inks` has one.
 pub(crate) fn rows(pieces: &[Piece], lead: Spans, inks: &[StyleRole], width: u16) -> Vec<Spans> {
-    let span = |piece: &Piece| {
-        let plain = if piece.is_term { StyleRole::Title } else { StyleRole::Text };
-        (piece.pointer.and_then(|it| inks.get(it).copied()).unwrap_or(plain), piece.text.clone())
-    };
-    reflow(&lead.into_iter().chain(pieces.iter().map(span)).collect::<Vec<_>>(), 0, width)
+    let mut spans = lead;
+    for piece in pieces {
+        let pointer_style = piece.pointer.and_then(|pointer| inks.get(pointer).copied());
+        let plain_style = if piece.is_term { StyleRole::Title } else { StyleRole::Text };
+        spans.push((pointer_style.unwrap_or(plain_style), piece.text.clone()));
+    }
+    reflow(&spans, 0, width)
 }
 
 #[derive(Clone, Copy)]
@@ -67,60 +71,96 @@ impl Figure<'_> {
         canvas: &mut Canvas<'_>,
     ) -> u16 {
         let Some(labels) = self.cast.iter().find_map(Member::map_labels) else { return 0 };
+        let scene = &picture.scenes[0];
+        let gap = u16::from(self.is_roomy);
+        let heading_rows = 1 + u16::from(!scene.title.is_empty());
+        let (_, area) = split_top(canvas.area, heading_rows + gap);
+
         // The request sets out once the clock has stopped.
-        let trip = self.played_us.and_then(|it| it.checked_sub(motion::end_us(self.frames)));
+        let trip_us =
+            self.played_us.and_then(|played_us| played_us.checked_sub(motion::end_us(self.frames)));
         let claims = self.pointing.pointers.iter().flatten();
-        let subjects: Vec<&str> = claims.map(|it| it.target.trim_matches('\'')).collect();
-        let (gap, scene) = (u16::from(self.is_roomy), &picture.scenes[0]);
-        let area = split_top(canvas.area, 1 + u16::from(!scene.title.is_empty()) + gap).1;
-        let map = Map { labels, subjects: Some(&subjects), trip_us: trip, ..Map::of(&day.run) };
+        let subjects: Vec<&str> = claims.map(|claim| claim.target.trim_matches('\'')).collect();
+        let map = Map { labels, subjects: Some(&subjects), trip_us, ..Map::of(&day.run) };
         map.draw(context.theme, area, canvas.buf);
-        let rows = map.height(context.theme, area.width);
-        let free = area.height.saturating_sub(rows + cast::chain::height(scene, area.width));
-        if !self.cast.contains(&Member::History) || free < HISTORY_ROWS.0 {
-            return gap + rows;
+        let map_rows = map.height(context.theme, area.width);
+
+        let chain_rows = cast::chain::height(scene, area.width);
+        let free_rows = area.height.saturating_sub(map_rows + chain_rows);
+        if !self.cast.contains(&Member::History) || free_rows < HISTORY_ROWS_MIN {
+            return gap + map_rows;
         }
-        let below = split_top(split_top(area, rows).1, free.min(HISTORY_ROWS.1)).0;
-        gap + rows + incident::draw_history(&day.run, context.theme, below, canvas.buf)
+        let (_, below_map) = split_top(area, map_rows);
+        let (chart_area, _) = split_top(below_map, free_rows.min(HISTORY_ROWS_MAX));
+        let chart_rows = incident::draw_history(&day.run, context.theme, chart_area, canvas.buf);
+        gap + map_rows + chart_rows
+    }
+
+    /// Draws a member that is borrowed from another screen, and returns the number of rows used.
+    /// Returns `None` for any other member.
+    fn draw_excerpt(
+        &self,
+        member: &Member,
+        day: Option<&Day>,
+        context: &Context<'_>,
+        area: Rect,
+        buf: &mut Buffer,
+    ) -> Option<u16> {
+        match member {
+            Member::Hierarchy => {
+                lesson_figures::draw_hierarchy(context.theme, area, buf);
+                Some(lesson_figures::HIERARCHY_HEIGHT)
+            }
+            Member::Dashboard { shows, .. } => {
+                Some(excerpt::draw(context, self.dashboard?, shows, area, buf))
+            }
+            Member::Cascade => Some(incident::draw_cascade(&day?.run, context.theme, area, buf)),
+            _ => None,
+        }
     }
 
     pub fn draw(&self, context: &Context<'_>, canvas: &mut Canvas<'_>) -> Shortfall {
-        let ((picture, percent), area) = (motion::frame(self.frames, self.played_us), canvas.area);
-        let (last, Figure { is_roomy, is_centred, .. }) =
-            (&self.frames[self.frames.len() - 1], *self);
-        let day = picture.scenes.first().and_then(|it| it.day.as_ref());
-        let map_rows = day.map_or(0, |day| self.draw_map(&picture, day, context, canvas));
-        let motion = Motion { last, percent, map_rows, is_roomy, is_centred };
+        let area = canvas.area;
+        let (picture, percent) = motion::frame(self.frames, self.played_us);
+        let day = picture.scenes.first().and_then(|scene| scene.day.as_ref());
+        let map_rows = match day {
+            Some(day) => self.draw_map(&picture, day, context, canvas),
+            None => 0,
+        };
+
+        let motion = Motion {
+            last: &self.frames[self.frames.len() - 1],
+            percent,
+            map_rows,
+            is_roomy: self.is_roomy,
+            is_centred: self.is_centred,
+        };
         let mut anchors = cast::draw(&picture, motion, canvas);
-        let mut height =
-            anchors.scenes.iter().map(|it| it.bottom().saturating_sub(area.y)).max().unwrap_or(0);
+        let bottom = anchors.scenes.iter().map(|scene| scene.bottom()).max().unwrap_or(0);
+        let mut height = bottom.saturating_sub(area.y);
+
+        // An excerpt or a map has the whole area as its scene.
         for member in self.cast {
-            height = match (member, self.dashboard) {
-                (Member::Hierarchy, ..) => {
-                    lesson_figures::draw_hierarchy(context.theme, area, canvas.buf);
-                    lesson_figures::HIERARCHY_HEIGHT
-                }
-                (Member::Dashboard { shows, .. }, Some(seen)) => {
-                    excerpt::draw(context, seen, shows, area, canvas.buf)
-                }
-                (Member::Cascade, _) if let Some(day) = day => {
-                    incident::draw_cascade(&day.run, context.theme, area, canvas.buf)
-                }
-                (map, _) if map.map_labels().is_some() => height,
-                _ => continue,
-            };
-            anchors.overflows |= height > area.height;
-            anchors.scenes = vec![area];
+            let excerpt_rows = self.draw_excerpt(member, day, context, area, canvas.buf);
+            if excerpt_rows.is_some() || member.map_labels().is_some() {
+                height = excerpt_rows.unwrap_or(height);
+                anchors.overflows |= height > area.height;
+                anchors.scenes = vec![area];
+            }
         }
-        let pointers = if self.played_us.is_some() { &[][..] } else { &self.pointing.pointers };
+
+        let is_moving = self.played_us.is_some();
+        let pointers = if is_moving { &[][..] } else { &self.pointing.pointers };
         let pointed = anchors.point(&picture, pointers, canvas);
-        let wanted = picture.scenes.iter().flat_map(|it| &it.wanted);
+
+        let wanted_words = picture.scenes.iter().flat_map(|scene| &scene.wanted);
+        let omitted = wanted_words.filter(|word| !anchors.drawn_words.contains(word));
         Shortfall {
             picture: Rect { height: height.min(area.height), ..area },
             height,
             overflows: anchors.overflows,
             has_hidden_message: anchors.has_hidden_message,
-            omitted: wanted.filter(|it| !anchors.drawn_words.contains(it)).cloned().collect(),
+            omitted: omitted.cloned().collect(),
             missing: pointed.missing,
             inks: pointed.inks,
         }

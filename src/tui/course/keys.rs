@@ -1,33 +1,52 @@
 //! What the keys do in a lesson.
 
 use super::{LEAD_US, LessonScreen};
-use crate::lessons::course::format::Beat;
 use crate::lessons::short_path::Stop;
 use crate::lessons::{self, Exercise};
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{CLASSES, Command, Scope};
 use crate::tui::lab::Lab;
-use crate::tui::screen_context::screen::{Commands, Offer, Request, say};
+use crate::tui::screen_context::screen::{Commands, Offer, Request, Screen, say};
 use crate::tui::screen_context::startup_options::Start;
 use crate::tui::screen_context::{Context, builtin_content};
 
 const REPLAY: Command = Command::Action(Action::Run);
+
+/// Returns the index that a number key stands for. These are the lab's keys for the failure classes.
+fn number_key_index(command: Command) -> Option<usize> {
+    CLASSES.iter().position(|&key| key == command)
+}
+
+/// Closes this lesson, and opens another lesson or an exercise.
+fn switch_to(name: &str) -> Vec<Request> {
+    vec![Request::Close, Request::Open(Start::Lesson(name.to_owned()))]
+}
+
+fn open_or_explain(start: Result<Start, String>) -> Vec<Request> {
+    vec![start.map_or_else(Request::Say, Request::Open)]
+}
 
 impl LessonScreen {
     fn save(&self, context: &Context<'_>) -> Vec<Request> {
         if self.player.meter.has_stopped() {
             return Vec::new();
         }
-        let wrong = (context.options.keep)(&self.name, &self.lesson().progress).err();
-        wrong.map(Request::Say).into_iter().chain([Request::Saved]).collect()
+        match (context.options.keep)(&self.name, &self.lesson().progress) {
+            Ok(()) => vec![Request::Saved],
+            Err(error) => vec![Request::Say(error), Request::Saved],
+        }
     }
 
     pub(super) fn choose(&mut self, index: usize, context: &Context<'_>) -> Vec<Request> {
-        let before = self.player.turn().chosen.len();
+        let count_before = self.player.turn().chosen.len();
         self.player.choose(index);
-        if self.player.turn().chosen.len() == before {
+        if self.player.turn().chosen.len() == count_before {
             return say("There is no such choice here.");
         }
+        self.show_and_save_answer(context)
+    }
+
+    fn show_and_save_answer(&mut self, context: &Context<'_>) -> Vec<Request> {
         self.note_retry_answer();
         self.begin_motion(LEAD_US);
         self.save(context)
@@ -59,78 +78,98 @@ impl LessonScreen {
     }
 
     fn perform_at_end(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        let open = |name: &str| vec![Request::Close, Request::Open(Start::Lesson(name.to_owned()))];
-        Some(match command {
-            Command::OPEN if !self.player.passes() => {
-                self.begin_retry();
-                Vec::new()
-            }
-            _ if command == self.task_command()
-                && let Some(task) = self.task() =>
-            {
-                open(task)
-            }
-            Command::OPEN | Command::Skip if let Some(stop) = self.next_stop => {
-                vec![Request::Close, Request::Path(stop)]
-            }
-            Command::OPEN | Command::Skip => {
-                self.next_lesson().map_or_else(|| vec![Request::Close], open)
-            }
-            Command::RestartStep => {
-                self.restart();
-                Vec::new()
-            }
-            Command::Practise => {
-                vec![Request::Practise(self.exercise().map(|_| self.name.clone())?)]
+        match command {
+            Command::OPEN if !self.player.passes() => self.begin_retry(),
+            Command::OPEN | Command::Skip => return Some(self.open_what_follows(command)),
+            Command::RestartStep => self.restart(),
+            Command::Practise if self.exercise().is_some() => {
+                return Some(vec![Request::Practise(self.name.clone())]);
             }
             Command::OpenIncident => {
-                let start = builtin_content::open_incident(self.player.lesson.incident.as_ref()?);
-                vec![start.map_or_else(Request::Say, Request::Open)]
+                let incident = self.player.lesson.incident.as_ref()?;
+                return Some(open_or_explain(builtin_content::open_incident(incident)));
             }
-            Command::UP | Command::DOWN => {
-                crate::tui::screen_context::screen::Screen::scroll_by(
-                    self,
-                    if command == Command::UP { -1 } else { 1 },
-                    context,
-                );
-                Vec::new()
-            }
-            _ => {
-                let index = CLASSES.iter().position(|it| *it == command)?;
-                let lesson = &self.player.lesson;
-                if let Some(name) = lesson.exercises.get(index) {
-                    return Some(open(name));
-                }
-                let start =
-                    builtin_content::named(lesson.moments.get(index - lesson.exercises.len())?);
-                vec![start.map_or_else(Request::Say, Request::Open)]
-            }
-        })
+            Command::UP => self.scroll_by(-1, context),
+            Command::DOWN => self.scroll_by(1, context),
+            _ => return self.open_numbered_offer(number_key_index(command)?),
+        }
+        Some(Vec::new())
     }
 
-    fn go_on(&mut self, context: &Context<'_>) -> Vec<Request> {
-        match self.selected {
-            _ if self.played_us.take().is_some() => Vec::new(),
-            Some(index) => self.choose(index, context),
-            None if !self.player.may_go_on() => {
-                let hints = context.hints();
-                let cost =
-                    if self.player.beat().is_scored() { ", and counts as wrong" } else { "" };
-                say(format!(
-                    "Press the number of a choice. {} shows the answer{cost}.",
-                    hints.name(Command::Skip)
-                ))
-            }
-            None if self.failed.is_some() => {
-                self.continue_retry();
-                Vec::new()
-            }
-            None => {
-                self.player.next();
-                self.begin_motion(0);
-                self.save(context)
-            }
+    /// Leaves the last page for the task, the next stop of the 30-minute path or the next lesson.
+    fn open_what_follows(&self, command: Command) -> Vec<Request> {
+        if command == self.task_command()
+            && let Some(task) = self.task()
+        {
+            return switch_to(task);
         }
+        if let Some(stop) = self.next_stop {
+            return vec![Request::Close, Request::Path(stop)];
+        }
+        match self.next_lesson() {
+            Some(name) => switch_to(name),
+            None => vec![Request::Close],
+        }
+    }
+
+    /// Opens one of the last page's exercises, or one of the textbook moments that follow them.
+    fn open_numbered_offer(&self, index: usize) -> Option<Vec<Request>> {
+        let lesson = &self.player.lesson;
+        if let Some(exercise) = lesson.exercises.get(index) {
+            return Some(switch_to(exercise));
+        }
+        let moment = lesson.moments.get(index - lesson.exercises.len())?;
+        Some(open_or_explain(builtin_content::named(moment)))
+    }
+
+    /// Finishes the motion, confirms the selected choice, or goes to the next beat.
+    fn go_on(&mut self, context: &Context<'_>) -> Vec<Request> {
+        if self.played_us.is_some() {
+            self.played_us = None;
+            return Vec::new();
+        }
+        if let Some(index) = self.selected {
+            return self.choose(index, context);
+        }
+        if !self.player.may_go_on() {
+            let skip_key = context.hints().name(Command::Skip);
+            let cost = if self.player.beat().is_scored() { ", and counts as wrong" } else { "" };
+            return say(format!(
+                "Press the number of a choice. {skip_key} shows the answer{cost}."
+            ));
+        }
+        if self.failed.is_some() {
+            self.continue_retry();
+            return Vec::new();
+        }
+
+        self.player.next();
+        self.begin_motion(0);
+        self.save(context)
+    }
+
+    fn go_back(&mut self) -> Vec<Request> {
+        if self.failed.is_some() {
+            self.leave_retry();
+            return Vec::new();
+        }
+
+        let has_gone_back = self.player.back();
+        if !has_gone_back {
+            return say("This is the start of the lesson.");
+        }
+        self.show_at_rest();
+        Vec::new()
+    }
+
+    fn open_lab(&self, context: &Context<'_>) -> Vec<Request> {
+        let mut lab = Lab::new(self.lesson().session().clone(), self.player.lesson.title.clone());
+        lab.running = false;
+        if let Some(sample) = self.lesson().turn().picture().sample() {
+            lab.show_sample(sample);
+        }
+        let hint = format!("{} returns to the lesson.", context.hints().name(Command::BACK));
+        vec![Request::Run(Box::new(lab)), Request::Say(hint)]
     }
 
     fn skip_offer(&self) -> Offer {
@@ -144,64 +183,120 @@ impl LessonScreen {
         Offer::of(Command::Skip, "show me")
     }
 
-    fn has_choices(&self) -> bool {
-        !self.player.is_over
-            && (self.player.is_open() || matches!(self.player.beat(), Beat::Try { .. }))
-    }
-
+    /// Carries out a command. Returns `None` if it means nothing here.
     pub(super) fn perform(
         &mut self,
         command: Command,
         context: &Context<'_>,
     ) -> Option<Vec<Request>> {
-        let count = self.player.beat().choices().len();
         match command {
-            Command::BACK => return Some(vec![Request::Close]),
-            Command::Glossary => return Some(vec![Request::Glossary(self.player.text().plain())]),
-            Command::StepBack if self.failed.is_some() => self.leave_retry(),
-            Command::StepBack if !self.player.back() => {
-                return Some(say("This is the start of the lesson."));
-            }
-            Command::StepBack => {
-                self.begin_motion(0);
-                self.played_us = None;
-            }
-            _ if self.player.is_over && command != Command::OpenLab => {
-                return self.perform_at_end(command, context);
-            }
-            Command::OPEN => return Some(self.go_on(context)),
-            REPLAY => self.begin_motion(LEAD_US * 2 / 3),
-            Command::OpenLab => {
-                let mut lab =
-                    Lab::new(self.lesson().session().clone(), self.player.lesson.title.clone());
-                lab.running = false;
-                if let Some(at) = self.lesson().turn().picture().sample() {
-                    lab.show_sample(at);
-                }
-                let back =
-                    format!("{} returns to the lesson.", context.hints().name(Command::BACK));
-                return Some(vec![Request::Run(Box::new(lab)), Request::Say(back)]);
+            Command::BACK => Some(vec![Request::Close]),
+            Command::Glossary => Some(vec![Request::Glossary(self.player.text().plain())]),
+            Command::StepBack => Some(self.go_back()),
+            Command::OpenLab => Some(self.open_lab(context)),
+            _ if self.player.is_over => self.perform_at_end(command, context),
+            Command::OPEN => Some(self.go_on(context)),
+            REPLAY => {
+                self.begin_motion(LEAD_US * 2 / 3);
+                Some(Vec::new())
             }
             Command::Skip if self.player.is_open() => {
                 self.player.skip();
-                self.note_retry_answer();
-                self.begin_motion(LEAD_US);
-                return Some(self.save(context));
+                Some(self.show_and_save_answer(context))
             }
-            Command::UP | Command::LEFT if self.has_choices() => {
-                self.selected = Some(self.selected.map_or(0, |it| it.saturating_sub(1)));
-            }
-            Command::DOWN | Command::RIGHT if self.has_choices() => {
-                self.selected = Some(self.selected.map_or(0, |it| (it + 1).min(count - 1)));
-            }
-            _ => {
-                let index =
-                    CLASSES.iter().position(|it| *it == command).filter(|_| self.has_choices())?;
-                return Some(self.choose(index, context));
-            }
+            _ if self.player.accepts_choice() => self.perform_on_choices(command, context),
+            _ => None,
         }
+    }
+
+    /// Moves the selection, or makes the choice whose number was pressed.
+    fn perform_on_choices(
+        &mut self,
+        command: Command,
+        context: &Context<'_>,
+    ) -> Option<Vec<Request>> {
+        let selected = match command {
+            Command::UP | Command::LEFT => self.selected.map_or(0, |index| index.saturating_sub(1)),
+            Command::DOWN | Command::RIGHT => {
+                let count = self.player.beat().choices().len();
+                self.selected.map_or(0, |index| (index + 1).min(count - 1))
+            }
+            _ => return Some(self.choose(number_key_index(command)?, context)),
+        };
+        self.selected = Some(selected);
         Some(Vec::new())
     }
+
+    fn end_page_offers(&self) -> Vec<Offer> {
+        let lesson = &self.player.lesson;
+        let has_failed = !self.player.passes();
+        let has_task = self.task().is_some();
+        let mut offers = Vec::new();
+
+        if has_failed {
+            offers.push(Offer::new(&[Command::OPEN], "retry", "Asks only what you need to pass."));
+        }
+        if has_task {
+            let commands = [self.task_command()];
+            offers.push(Offer::new(&commands, "your turn", "Opens this lesson's task."));
+        }
+        // A retry and a task together take both of the keys that lead on.
+        if !(has_failed && has_task) {
+            let command = if has_failed || has_task { Command::Skip } else { Command::OPEN };
+            offers.push(Offer::new(&[command], self.onward_label(), "Leaves this lesson."));
+        }
+        if has_failed {
+            offers.push(Offer::of(Command::RestartStep, "read again"));
+        }
+
+        let number_keys = &CLASSES[..lesson.exercises.len() + lesson.moments.len()];
+        if !number_keys.is_empty() {
+            let description = "Opens an exercise or a textbook moment.";
+            offers.push(Offer::new(number_keys, "try it", description));
+        }
+        if self.exercise().is_some() {
+            offers.push(Offer::of(Command::Practise, "practise"));
+        }
+        if lesson.incident.is_some() {
+            offers.push(Offer::of(Command::OpenIncident, "real outage"));
+        }
+        offers.push(back_offer());
+        offers
+    }
+
+    fn onward_label(&self) -> &'static str {
+        match self.next_stop {
+            Some(Stop::Class(_)) => "next: the nine classes",
+            None if self.next_lesson().is_none() => "finish",
+            _ => "next lesson",
+        }
+    }
+
+    fn beat_offers(&self) -> Vec<Offer> {
+        let player = &self.player;
+        let mut offers = Vec::new();
+        if player.may_go_on() {
+            let label = if self.selected.is_some() { "try it" } else { "next" };
+            offers.push(Offer::new(&[Command::OPEN], label, "Finishes the motion, or goes on."));
+        }
+        if player.accepts_choice() {
+            let number_keys = &CLASSES[..player.beat().choices().len()];
+            offers.push(Offer::new(number_keys, "choose", "Answers, or plays an action out."));
+        }
+        offers.push(back_offer());
+        if player.turn().frames.len() > 1 {
+            offers.push(Offer::new(&[REPLAY], "replay", "Plays this step's motion again."));
+        }
+        offers.push(Offer::new(&[Command::OpenLab], "lab", "Opens this run in the lab."));
+        if !player.may_go_on() {
+            offers.push(self.skip_offer());
+        }
+        offers
+    }
+}
+
+fn back_offer() -> Offer {
+    Offer::new(&[Command::StepBack], "back", "Goes back one step.")
 }
 
 impl Commands for LessonScreen {
@@ -210,58 +305,10 @@ impl Commands for LessonScreen {
     }
 
     fn offers(&self, _: &Context<'_>) -> Vec<Offer> {
-        let (player, count) = (&self.player, self.player.beat().choices().len());
-        let back = Offer::new(&[Command::StepBack], "back", "Goes back one step.");
-        let all = if player.is_over {
-            let next = match self.next_stop {
-                Some(Stop::Class(_)) => "next: the nine classes",
-                None if self.next_lesson().is_none() => "finish",
-                _ => "next lesson",
-            };
-            let (leave, has_failed) = ("Leaves this lesson.", !player.passes());
-            let offers = player.lesson.exercises.len() + player.lesson.moments.len();
-            let has_task = self.task().is_some();
-            let retry = Offer::new(&[Command::OPEN], "retry", "Asks only what you need to pass.");
-            let task = Offer::new(&[self.task_command()], "your turn", "Opens this lesson's task.");
-            let onwards = if has_failed || has_task { Command::Skip } else { Command::OPEN };
-            vec![
-                has_failed.then_some(retry),
-                has_task.then_some(task),
-                (!has_failed || !has_task).then(|| Offer::new(&[onwards], next, leave)),
-                has_failed.then(|| Offer::of(Command::RestartStep, "read again")),
-                (offers > 0).then(|| {
-                    Offer::new(
-                        &CLASSES[..offers],
-                        "try it",
-                        "Opens an exercise or a textbook moment.",
-                    )
-                }),
-                self.exercise().map(|_| Offer::of(Command::Practise, "practise")),
-                player
-                    .lesson
-                    .incident
-                    .as_ref()
-                    .map(|_| Offer::of(Command::OpenIncident, "real outage")),
-                Some(back),
-            ]
-        } else {
-            let choose =
-                Offer::new(&CLASSES[..count], "choose", "Answers, or plays an action out.");
-            let replay = Offer::new(&[REPLAY], "replay", "Plays this step's motion again.");
-            vec![
-                player.may_go_on().then(|| {
-                    let label = if self.selected.is_some() { "try it" } else { "next" };
-                    Offer::new(&[Command::OPEN], label, "Finishes the motion, or goes on.")
-                }),
-                self.has_choices().then_some(choose),
-                Some(back),
-                (player.turn().frames.len() > 1).then_some(replay),
-                Some(Offer::new(&[Command::OpenLab], "lab", "Opens this run in the lab.")),
-                (!player.may_go_on()).then(|| self.skip_offer()),
-            ]
-        };
-        let leave =
-            Offer::new(&[Command::BACK], "leave", "Leaves the lesson. Your place is saved.");
-        all.into_iter().flatten().chain([leave]).collect()
+        let mut offers =
+            if self.player.is_over { self.end_page_offers() } else { self.beat_offers() };
+        let description = "Leaves the lesson. Your place is saved.";
+        offers.push(Offer::new(&[Command::BACK], "leave", description));
+        offers
     }
 }

@@ -53,6 +53,9 @@ impl LessonScreen {
 
     /// Returns the filled dots of the header, and the number of all. A retry counts right answers.
     pub(super) fn dots(&self) -> (usize, usize) {
-        self.failed.as_ref().map_or(self.player.position(), |it| (it.streak(), it.shortfall()))
+        match &self.failed {
+            Some(lesson) => (lesson.streak(), lesson.shortfall()),
+            None => self.player.position(),
+        }
     }
 }
