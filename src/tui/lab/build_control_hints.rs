@@ -28,9 +28,17 @@ pub(in crate::tui) fn key_hint(
 
 /// Returns the default key hints and controls for a run that is exported as a still image.
 pub fn of_picture(keymap: &Keymap) -> Controls<'_> {
-    let target = Target::Leader;
-    let named = |(action, label)| key_hint([keymap.key(action)].into_iter(), label);
-    let keys = KEYS.into_iter().filter_map(named).collect();
-    let picture = Picture::Cluster;
-    Controls { keymap, aim: target, picture, said: None, keys, time: String::new(), card: None }
+    let keys = KEYS
+        .into_iter()
+        .filter_map(|(action, label)| key_hint(std::iter::once(keymap.key(action)), label))
+        .collect();
+    Controls {
+        keymap,
+        aim: Target::Leader,
+        picture: Picture::Cluster,
+        said: None,
+        keys,
+        time: String::new(),
+        card: None,
+    }
 }

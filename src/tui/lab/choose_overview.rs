@@ -5,22 +5,22 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::Lab;
+use super::comparison_run::ComparisonView;
 use super::lesson_controller::LessonController;
+use super::{Lab, TalkRuns};
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::oracles::Finding;
-use crate::sim::{Address, Span, WorldSnapshot};
+use crate::sim::{Address, Instant, Span, WorldSnapshot};
 use crate::tui::overview;
 use crate::tui::overview::contrast::{Contrast, Runs};
 use crate::tui::overview::lesson_figure::{Figure, Panel};
 use crate::tui::overview::side_by_side::Lane;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::widgets::key_row::KeySpot;
-
 use crate::tui::overview::talk_slides::caption::Card;
 use crate::tui::overview::{Controls, observer_view, side_by_side, talk_slides};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, ViewOptions};
+use crate::tui::widgets::key_row::KeySpot;
 
 /// The least length of a chart in a task of the course. A fixed one does not give the result away.
 const TASK_PERIOD: Span = Span::secs(8);
@@ -69,9 +69,15 @@ impl Lab {
     }
 
     pub(crate) fn show_overview(&mut self) {
-        (self.other, self.watcher, self.picture) = (None, None, overview::Picture::Cluster);
-        (self.details, self.zoomed, self.is_inspecting) = (false, false, false);
-        (self.focus, self.event) = (Pane::Grid, None);
+        self.other = None;
+        self.watcher = None;
+        self.picture = overview::Picture::Cluster;
+
+        self.details = false;
+        self.zoomed = false;
+        self.is_inspecting = false;
+        self.focus = Pane::Grid;
+        self.event = None;
     }
 
     /// Summarises the run with the marks of its causes, and the times for which its messages stay.
@@ -102,8 +108,13 @@ struct RunSnapshot<'a> {
 
 impl<'a> RunSnapshot<'a> {
     fn new(name: &'a str, session: &'a Session) -> RunSnapshot<'a> {
-        let (scene, faults) = (session.scene(), session.faults());
-        RunSnapshot { name, session, scene, faults, active_findings: session.active_findings() }
+        RunSnapshot {
+            name,
+            session,
+            scene: session.scene(),
+            faults: session.faults(),
+            active_findings: session.active_findings(),
+        }
     }
 
     fn lane(&self) -> Lane<'_> {
@@ -117,8 +128,8 @@ impl<'a> RunSnapshot<'a> {
 
 /// Draws the overview screen: a side-by-side comparison, one node's point of view, a talk's slide
 /// or the run alone. Returns the keys that can be clicked.
-pub(crate) fn draw<'a>(
-    lab: &'a Lab,
+pub(crate) fn draw(
+    lab: &Lab,
     run: RunView<'_>,
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
@@ -126,58 +137,102 @@ pub(crate) fn draw<'a>(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) -> Vec<KeySpot> {
-    match (lab.comparison(), lab.current_observer()) {
-        (Some(other), _) => {
-            let contrast = lab.judged_comparison().and_then(|compared| compared.contrast.as_ref());
-            let caption = lab.script_warning().or_else(|| contrast.and_then(Contrast::caption));
-            let caption = &caption.unwrap_or_else(|| side_by_side::shared(&run, &other.twin));
-            let fitting = |names: &'a [String]| {
-                let fits = |name: &&String| name.width() + 2 <= usize::from(area.width / 2);
-                names.iter().find(fits).map(String::as_str)
-            };
-            let name = fitting(&lab.compared.own_names).unwrap_or("this run");
-            let other_name = fitting(&lab.compared.other_names).unwrap_or(&other.name);
-            let there = RunSnapshot::new(other_name, &other.twin.session);
-            let lanes = &[Lane { name, moment: run }, there.lane()];
-            let mut summaries = lanes.each_ref().map(|lane| RunSummary::read(&lane.moment));
-            lab.narrow_to_subject(&mut summaries);
-            for summary in &mut summaries {
-                summary.is_judged = lab.gives_verdict();
-            }
-            let runs = &Runs { lanes, summaries: &summaries, caption };
-            let has_room = area.width >= overview::LEAST.0 && area.height >= overview::LEAST.1;
-            return match contrast {
-                Some(contrast) if has_room && lab.picture == overview::Picture::Cluster => {
-                    contrast.draw(runs, options, controls, area, buf, hits)
-                }
-                _ => side_by_side::draw_with_buttons(runs, options, controls, area, buf, hits),
-            };
-        }
-        (None, Some(who)) => observer_view::whole(run, who, options, controls, area, buf, hits),
-        _ if controls.card.as_ref().is_some_and(shows_run) && !lab.beside.others.is_empty() => {
-            let variants: Vec<RunSnapshot<'_>> = lab
-                .beside
-                .others
-                .iter()
-                .map(|(name, session)| RunSnapshot::new(name, session))
-                .collect();
-            let own = std::iter::once(Lane { name: &lab.beside.own_label, moment: run });
-            let lanes: Vec<Lane<'_>> = own.chain(variants.iter().map(RunSnapshot::lane)).collect();
-            side_by_side::draw_with_caption(&lanes, options, controls, area, buf, hits);
-        }
-        _ if controls.card.as_ref().is_some_and(|card| card.page.is_some()) => {
-            talk_slides::draw(&run, options, controls, area, buf, hits);
-        }
-        _ => {
-            let mut summary = lab.playing_summary(&run);
-            summary.tour_step = lab.hint_step(&summary.assessment);
-            summary.gray_target = Some(lab.gray_target());
-            summary.tried_classes = &lab.tour_progress.tried;
-            summary.selected_faults = lab.selected_faults();
-            return overview::draw_summary(&summary, options, controls, area, buf, hits);
-        }
+    if let Some(comparison) = lab.comparison() {
+        let caption = &comparison_caption(lab, &run, comparison);
+        let name = fitting_name(&lab.compared.own_names, area).unwrap_or("this run");
+        let other_name = fitting_name(&lab.compared.other_names, area).unwrap_or(&comparison.name);
+        let other_run = RunSnapshot::new(other_name, &comparison.twin.session);
+        let lanes = &[Lane { name, moment: run }, other_run.lane()];
+        let runs = Runs { lanes, summaries: &compared_summaries(lab, lanes), caption };
+        return draw_comparison(lab, &runs, options, controls, area, buf, hits);
+    }
+
+    let slide = controls.card.as_ref();
+    if let Some(observer) = lab.current_observer() {
+        observer_view::whole(run, observer, options, controls, area, buf, hits);
+    } else if slide.is_some_and(shows_run) && !lab.beside.others.is_empty() {
+        draw_talk_runs(&lab.beside, run, options, controls, area, buf, hits);
+    } else if slide.is_some_and(|card| card.page.is_some()) {
+        talk_slides::draw(&run, options, controls, area, buf, hits);
+    } else {
+        let summary = summary_with_hints(lab, &run);
+        return overview::draw_summary(&summary, options, controls, area, buf, hits);
     }
     controls.buttons(options.theme, area)
+}
+
+/// Returns the result of the comparison, once it has been judged.
+fn judged_contrast(lab: &Lab) -> Option<&Contrast> {
+    lab.judged_comparison()?.contrast.as_ref()
+}
+
+fn comparison_caption(lab: &Lab, run: &RunView<'_>, comparison: &ComparisonView) -> String {
+    lab.script_warning()
+        .or_else(|| judged_contrast(lab).and_then(Contrast::caption))
+        .unwrap_or_else(|| side_by_side::shared(run, &comparison.twin))
+}
+
+/// Returns the first of a run's names that fits above its half of `area`.
+fn fitting_name(names: &[String], area: Rect) -> Option<&str> {
+    let lane_width = usize::from(area.width / 2);
+    names.iter().map(String::as_str).find(|name| name.width() + 2 <= lane_width)
+}
+
+fn compared_summaries<'a>(lab: &Lab, lanes: &'a [Lane<'a>; 2]) -> [RunSummary<'a>; 2] {
+    let mut summaries = lanes.each_ref().map(|lane| RunSummary::read(&lane.moment));
+    lab.narrow_to_subject(&mut summaries);
+    for summary in &mut summaries {
+        summary.is_judged = lab.gives_verdict();
+    }
+    summaries
+}
+
+/// Draws the result of the comparison if there is room for it, or else both runs side by side.
+fn draw_comparison(
+    lab: &Lab,
+    runs: &Runs<'_>,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) -> Vec<KeySpot> {
+    let (min_width, min_height) = overview::LEAST;
+    let has_room = area.width >= min_width && area.height >= min_height;
+    match judged_contrast(lab) {
+        Some(contrast) if has_room && lab.picture == overview::Picture::Cluster => {
+            contrast.draw(runs, options, controls, area, buf, hits)
+        }
+        _ => side_by_side::draw_with_buttons(runs, options, controls, area, buf, hits),
+    }
+}
+
+/// Draws `run` side by side with the other runs of a talk.
+fn draw_talk_runs(
+    talk_runs: &TalkRuns,
+    run: RunView<'_>,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let other_runs: Vec<RunSnapshot<'_>> =
+        talk_runs.others.iter().map(|(name, session)| RunSnapshot::new(name, session)).collect();
+    let main_lane = Lane { name: &talk_runs.own_label, moment: run };
+    let lanes: Vec<Lane<'_>> =
+        std::iter::once(main_lane).chain(other_runs.iter().map(RunSnapshot::lane)).collect();
+    side_by_side::draw_with_caption(&lanes, options, controls, area, buf, hits);
+}
+
+/// Summarises the run, with what the footer needs to suggest the user's next step.
+fn summary_with_hints<'a>(lab: &'a Lab, run: &'a RunView<'a>) -> RunSummary<'a> {
+    let mut summary = lab.playing_summary(run);
+    summary.tour_step = lab.hint_step(&summary.assessment);
+    summary.gray_target = Some(lab.gray_target());
+    summary.tried_classes = &lab.tour_progress.tried;
+    summary.selected_faults = lab.selected_faults();
+    summary
 }
 
 /// Returns whether the talk slide that `card` describes includes a diagram of the run, as opposed
@@ -193,45 +248,80 @@ pub(crate) fn with_figure<T>(
     run: RunView<'_>,
     use_figure: impl FnOnce(&Figure<'_>) -> T,
 ) -> T {
-    let (tutor, scene) = (lesson.tutor(), run.scene);
+    let tutor = lesson.tutor();
+    let scene = run.scene;
     // An exam shows what a fault did, but not its name.
     let run = if tutor.withholds_feedback() { RunView { faults: &[], ..run } } else { run };
-    let (mut names, mut others) = (vec![String::new()], Vec::new());
-    let mut observers = lab.current_observer().map(|who| vec![who]);
-    if let Some(other) = lab.comparison() {
-        (names, others) =
-            (vec!["this run".to_owned(), other.name.clone()], vec![&other.twin.session]);
-    } else if let Some((beside, run_names)) = lesson.beside() {
-        (names, others) =
-            (run_names, beside.others.iter().map(|comparison| &comparison.session).collect());
-        // If the lesson hides some nodes, show only what everyone else can observe, so that the
-        // hidden nodes' state is not revealed.
-        let hidden = Some(&beside.hidden).filter(|hidden| !hidden.is_empty());
-        observers = hidden.map(|hidden| members_except(hidden, scene)).or(observers);
-    } else if let Some(who) = lab.current_observer() {
-        names = vec![format!("all that {who} can observe (o: next view)")];
-    }
-    let others: Vec<RunSnapshot<'_>> =
-        others.into_iter().map(|session| RunSnapshot::new("", session)).collect();
-    let moments = std::iter::once(run).chain(others.iter().map(|other| other.lane().moment));
-    let panels = names.iter().zip(moments).map(|(name, run)| Panel {
+
+    let FigureRuns { names, others, observers } = figure_runs(lab, lesson, scene);
+    let runs = std::iter::once(run).chain(others.iter().map(|other| other.lane().moment));
+    let panels = names.iter().zip(runs).map(|(name, run)| Panel {
         name,
         readings: tutor.metric_readings(run.session),
         run,
     });
-    let (start, end) = (tutor.period_start(), tutor.due().unwrap_or(scene.now));
-    let end = if lab.attempt().is_some() { end.max(start + TASK_PERIOD) } else { end };
+
     use_figure(&Figure {
         picture: match lab.picture {
             overview::Picture::SpaceTime(_) => Picture::Messages,
             _ => lesson.picture(),
         },
         panels: panels.collect(),
-        period: (start, end.max(start + Span::secs(1))),
-        target: lab.aimed().filter(|_| lesson.locked().is_none()),
+        period: chart_period(lab, lesson, scene.now),
+        target: if lesson.locked().is_some() { None } else { lab.aimed() },
         observers,
         hides_chain: tutor.asks() && !tutor.asks_prediction(),
     })
+}
+
+/// The runs in a lesson's figure, and from whose point of view it shows them.
+struct FigureRuns<'a> {
+    /// The name of each panel, beginning with that of the main run.
+    names: Vec<String>,
+    /// The runs beside the main run.
+    others: Vec<RunSnapshot<'a>>,
+    /// If set, the figure shows only what these can observe.
+    observers: Option<Vec<Address>>,
+}
+
+fn figure_runs<'a>(
+    lab: &'a Lab,
+    lesson: &'a LessonController,
+    scene: &WorldSnapshot,
+) -> FigureRuns<'a> {
+    let observer = lab.current_observer();
+    let mut observers = observer.map(|who| vec![who]);
+
+    if let Some(comparison) = lab.comparison() {
+        let names = vec!["this run".to_owned(), comparison.name.clone()];
+        let others = vec![RunSnapshot::new("", &comparison.twin.session)];
+        return FigureRuns { names, others, observers };
+    }
+
+    if let Some((lesson_runs, names)) = lesson.beside() {
+        let others =
+            lesson_runs.others.iter().map(|run| RunSnapshot::new("", &run.session)).collect();
+        // If the lesson hides some nodes, show only what everyone else can observe, so that the
+        // hidden nodes' state is not revealed.
+        if !lesson_runs.hidden.is_empty() {
+            observers = Some(members_except(&lesson_runs.hidden, scene));
+        }
+        return FigureRuns { names, others, observers };
+    }
+
+    let name = match observer {
+        Some(who) => format!("all that {who} can observe (o: next view)"),
+        None => String::new(),
+    };
+    FigureRuns { names: vec![name], others: Vec::new(), observers }
+}
+
+/// Returns the start and the end of the time axis in a figure's charts.
+fn chart_period(lab: &Lab, lesson: &LessonController, now: Instant) -> (Instant, Instant) {
+    let start = lesson.tutor().period_start();
+    let end = lesson.tutor().due().unwrap_or(now);
+    let min_length = if lab.attempt().is_some() { TASK_PERIOD } else { Span::secs(1) };
+    (start, end.max(start + min_length))
 }
 
 fn members_except(hidden: &[Address], scene: &WorldSnapshot) -> Vec<Address> {

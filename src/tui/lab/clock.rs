@@ -43,17 +43,17 @@ impl Lab {
         if self.is_stopped() {
             return ClockOwner::Manual;
         }
-        match (self.incident.shown(), self.sets_own_pace()) {
-            (Some(_), true) => return ClockOwner::IncidentStory,
-            (Some(_), false) => return ClockOwner::GuidedIncident,
-            (None, false) => return ClockOwner::Guide,
-            (None, true) => {}
+        let is_guided = !self.sets_own_pace();
+        if self.incident.shown().is_some() {
+            return if is_guided { ClockOwner::GuidedIncident } else { ClockOwner::IncidentStory };
         }
+        if is_guided || self.pace.is_timed() {
+            return ClockOwner::Guide;
+        }
+
         // The only decision of a write-once register is made while the cluster starts.
         let is_starting = auto_speed::is_starting_up(self) && !self.session.facts().decides_once;
-        if self.pace.is_timed() {
-            ClockOwner::Guide
-        } else if self.is_attempt_hurrying() {
+        if self.is_attempt_hurrying() {
             ClockOwner::Attempt
         } else if is_starting || !self.follows_topic() {
             ClockOwner::Speed
@@ -73,15 +73,11 @@ impl Lab {
         if self.jump.is_some() {
             self.continue_jump(out_of_time);
         }
-        if let Some(other) = self.other.as_deref_mut() {
-            other.follow(&self.session, out_of_time);
-            self.compared.is_catching_up =
-                other.twin.session.clock() + CATCH_UP_LAG < self.scene.now;
-            self.judge_comparison();
-        }
+        self.catch_up_comparison(out_of_time);
         if !self.running || self.waits_for_other() {
             return;
         }
+
         self.check_plans();
         let stride = match self.clock_owner() {
             ClockOwner::Manual => return self.play_messages(real_us),
@@ -102,6 +98,15 @@ impl Lab {
         self.follow_attempt(real_us);
     }
 
+    /// Brings the comparison run, if any, towards this run's clock.
+    fn catch_up_comparison(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+        let Some(comparison) = self.other.as_deref_mut() else { return };
+        comparison.follow(&self.session, out_of_time);
+        let other_clock = comparison.twin.session.clock();
+        self.compared.is_catching_up = other_clock + CATCH_UP_LAG < self.scene.now;
+        self.judge_comparison();
+    }
+
     fn pace_by_incident(&mut self) -> Stride {
         let Some(player) = self.incident.shown() else { return Stride::default() };
         self.pace.follow_incident(player.event_proximity(&self.session));
@@ -115,40 +120,62 @@ impl Lab {
         real_us: u64,
         out_of_time: &mut dyn FnMut() -> bool,
     ) {
-        let from = self.session.clock();
-        let mut target = stride.target.unwrap_or_else(|| from + self.pace.due(real_us));
-        target = target.min(stride.limit.unwrap_or(target));
-        if let Some(lesson) = self.guide.as_deref_mut()
-            && !self.pace.is_by_hand()
-        {
-            target = lesson.hurry(from, target, real_us);
-        }
-        // A sentence stops the clock.
-        let sentence = self.session.next_input().filter(|next| Cue::of(&next.input).is_some());
-        let limits = [
-            self.talk_bounds().and_then(|cue| cue.until),
-            self.limits.horizon,
-            self.attempt_end().map(|end| end.max(from)),
-            sentence.map(|sentence| sentence.at.max(from)),
-        ];
-        let target = limits.into_iter().flatten().fold(target, Instant::min);
-        let mut reached = self.advance_slice(target, STEPS_PER_SLICE);
-        while !reached && !out_of_time() {
-            reached = self.advance_slice(target, STEPS_PER_SLICE);
+        let start = self.session.clock();
+        let wanted = self.stride_target(stride, real_us);
+        let target = self.next_pause().map_or(wanted, |pause| pause.min(wanted));
+
+        let mut has_arrived = self.advance_slice(target, STEPS_PER_SLICE);
+        while !has_arrived && !out_of_time() {
+            has_arrived = self.advance_slice(target, STEPS_PER_SLICE);
         }
         if self.held_by_lesson() || self.is_over() {
             self.running = false;
         }
-        self.pacing.playback.record((from, self.session.clock()), real_us);
-        self.pace.made(self.session.clock().since(from), real_us, !reached);
+
+        let end = self.session.clock();
+        let is_behind = !has_arrived;
+        self.pacing.playback.record((start, end), real_us);
+        self.pace.made(end.since(start), real_us, is_behind);
         self.stop_at_end();
         self.refresh_played(real_us);
     }
 
-    pub(super) fn advance_slice(&mut self, target: Instant, moves_max: u64) -> bool {
+    /// Returns the time to which a stride leads. At the automatic speed, an exercise may hurry on.
+    fn stride_target(&mut self, stride: Stride, real_us: u64) -> Instant {
+        let now = self.session.clock();
+        let mut target = match stride.target {
+            Some(target) => target,
+            None => now + self.pace.due(real_us),
+        };
+        if let Some(limit) = stride.limit {
+            target = target.min(limit);
+        }
+        if !self.pace.is_by_hand()
+            && let Some(exercise) = self.exercise_mut()
+        {
+            target = exercise.hurry(now, target, real_us);
+        }
+        target
+    }
+
+    /// Returns the first time at which a talk, a recording, an attempt or a script stops the clock.
+    fn next_pause(&self) -> Option<Instant> {
+        let now = self.session.clock();
+        let next_sentence = self.session.next_input().filter(|next| Cue::of(&next.input).is_some());
+        let pauses = [
+            self.talk_bounds().and_then(|bounds| bounds.until),
+            self.limits.horizon,
+            self.attempt_end().map(|end| end.max(now)),
+            next_sentence.map(|sentence| sentence.at.max(now)),
+        ];
+        pauses.into_iter().flatten().min()
+    }
+
+    /// Simulates at most `steps_max` steps towards `target`. Returns whether it got there.
+    pub(super) fn advance_slice(&mut self, target: Instant, steps_max: u64) -> bool {
         match &mut self.guide {
-            Some(lesson) => lesson.advance(&mut self.session, target, moves_max),
-            None => self.session.advance_to(target, moves_max),
+            Some(exercise) => exercise.advance(&mut self.session, target, steps_max),
+            None => self.session.advance_to(target, steps_max),
         }
     }
 }

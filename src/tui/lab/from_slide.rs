@@ -7,19 +7,22 @@ use crate::sim::script::Sentence;
 use crate::sim::{ProcessState, Role};
 
 impl Lab {
-    /// Lets the run of a slide go on by itself, under the eye of a monitor.
+    /// Lets the run of a slide continue by itself, with a health monitor added.
     pub(crate) fn leave_slide(&mut self) {
         self.cue = None;
         if self.session.scenario().services().is_some() {
             self.running = self.incident.shown().is_none();
-            return self.refresh();
+            self.refresh();
+            return;
         }
+
         let mut session = with_monitor(&self.session).unwrap_or_else(|| self.session.clone());
         session.name_as_in_lab();
         let was_stopped = session.is_directed();
         if was_stopped {
             session.apply(RunCommand::say(&Sentence::Resume));
         }
+
         let earlier_classes = std::mem::take(&mut self.earlier_classes);
         *self = Lab { earlier_classes, ..Lab::new(session, self.name.clone()) };
         self.manual.was_just_started = was_stopped;
@@ -45,11 +48,13 @@ fn with_monitor(slide: &Session) -> Option<Session> {
     }
     scenario.monitors = Tour::find(scenario.protocol.entry().name)?.monitors().to_vec();
     scenario.check().ok()?;
+
     let mut run = slide.repeated_in(scenario, slide.clock());
     run.advance_to(slide.clock(), u64::MAX);
-    (states(&run) == states(slide)).then_some(run)
+    let is_unchanged = node_states(&run) == node_states(slide);
+    is_unchanged.then_some(run)
 }
 
-fn states(run: &Session) -> Vec<(ProcessState, Role)> {
+fn node_states(run: &Session) -> Vec<(ProcessState, Role)> {
     run.scene().nodes.iter().map(|node| (node.life, node.glance.role)).collect()
 }

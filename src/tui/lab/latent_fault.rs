@@ -9,8 +9,9 @@ use crate::tui::overview::footer::activation_hint::Advice;
 
 #[derive(Debug, Default)]
 pub(super) struct TriggerSearch {
-    /// The fault, and the number of the user's commands when the search began.
-    about: Option<(Fault, usize)>,
+    fault: Option<Fault>,
+    /// The number of the user's commands when the search began.
+    command_count: usize,
     /// How many triggers have failed.
     failed: usize,
     found: Option<Trigger>,
@@ -22,33 +23,44 @@ impl TriggerSearch {
     }
 }
 
+/// A fault that has had no effect.
+struct LatentFault<'a> {
+    fault: &'a Fault,
+    /// The first node among its targets.
+    node: Address,
+}
+
 impl Lab {
-    /// Returns the newest fault that is not healed and its first node, if it has had no effect.
-    fn latent_fault(&self) -> Option<(&Fault, Address)> {
+    /// Returns the newest fault that is not healed, if it has had no effect.
+    fn latent_fault(&self) -> Option<LatentFault<'_>> {
         let (fault, status) =
             self.faults.iter().rfind(|(_, status)| *status != FaultStatus::Healed)?;
         if *status != FaultStatus::Dormant {
             return None;
         }
-        Some((fault, *self.session.targets_of(fault.id)?.iter().find(|who| who.is_node())?))
+        let targets = self.session.targets_of(fault.id)?;
+        let node = *targets.iter().find(|target| target.is_node())?;
+        Some(LatentFault { fault, node })
     }
 
+    /// Returns the search for this fault's trigger, unless the user's commands have outdated it.
     fn search_for(&self, fault: &Fault) -> Option<&TriggerSearch> {
-        let (known, commands) = self.trigger_search.about.as_ref()?;
-        (known == fault && *commands == self.session.commands().len())
-            .then_some(&self.trigger_search)
+        let search = &self.trigger_search;
+        let is_current = search.fault.as_ref() == Some(fault)
+            && search.command_count == self.session.commands().len();
+        is_current.then_some(search)
     }
 
-    /// Most faults act within milliseconds, so the search waits to see whether this one does.
+    /// Returns whether a latent fault has triggers left to try.
     pub(super) fn seeks_trigger(&self) -> bool {
-        let Some((fault, _)) = self.latent_fault() else { return false };
-        let is_shown = self.user_controls_time()
+        let Some(LatentFault { fault, .. }) = self.latent_fault() else { return false };
+        let shows_advice = self.user_controls_time()
             && !self.is_stopped()
             && !self.is_comparing()
             && self.incident.shown().is_none();
-        is_shown
-            && self.session.clock() >= fault.at + TOLERATED_AFTER
-            && !self.search_for(fault).is_some_and(TriggerSearch::is_over)
+        // Most faults act within milliseconds, so the search waits to see whether this one does.
+        let has_waited = self.session.clock() >= fault.at + TOLERATED_AFTER;
+        shows_advice && has_waited && !self.search_for(fault).is_some_and(TriggerSearch::is_over)
     }
 
     /// Tries the next trigger.
@@ -56,20 +68,22 @@ impl Lab {
         if !self.seeks_trigger() {
             return;
         }
-        let Some((fault, node)) = self.latent_fault() else { return };
+        let Some(LatentFault { fault, node }) = self.latent_fault() else { return };
+
         let failed = self.search_for(fault).map_or(0, |search| search.failed);
         let trigger = Trigger::ALL[failed];
         let works = trigger.activates(&self.session, fault.id, node);
         self.trigger_search = TriggerSearch {
-            about: Some((fault.clone(), self.session.commands().len())),
-            failed: failed + usize::from(!works),
+            fault: Some(fault.clone()),
+            command_count: self.session.commands().len(),
+            failed: if works { failed } else { failed + 1 },
             found: works.then_some(trigger),
         };
     }
 
     /// Says what is known about activating the newest fault, if that is latent.
     pub(super) fn activation_advice(&self) -> Option<Advice> {
-        let (fault, node) = self.latent_fault()?;
+        let LatentFault { fault, node } = self.latent_fault()?;
         let search = self.search_for(fault);
         Some(Advice {
             fault: fault.id,

@@ -28,11 +28,12 @@ impl Lab {
     pub(crate) fn compare_dial(&mut self, dial: Dial) -> Option<()> {
         self.compare_settings(&Settings::of(&self.session), &dial.text())?;
         self.compared.dial = Some(dial);
-        let since = self.faults.last().map_or(Instant::ZERO, |(fault, _)| fault.at);
-        let due = since + VERDICT_PERIOD;
+
+        let last_fault_at = self.faults.last().map_or(Instant::ZERO, |(fault, _)| fault.at);
+        let verdict_at = last_fault_at + VERDICT_PERIOD;
         let may_skip = self.user_controls_time() && !self.is_stopped() && !self.session.in_past();
-        if may_skip && self.jump.is_none() && due > self.session.clock() {
-            self.jump = Some(due);
+        if may_skip && self.jump.is_none() && verdict_at > self.session.clock() {
+            self.jump = Some(verdict_at);
         }
         Some(())
     }

@@ -30,68 +30,85 @@ impl Lab {
     pub(crate) fn select_adjacent_record(&mut self, later: bool) {
         let Some(EventId(id)) = self.event else { return };
         let last = self.session.next_record().0.saturating_sub(1);
-        let beside = if later { id.saturating_add(1).min(last) } else { id.saturating_sub(1) };
-        self.event = Some(EventId(beside));
+        let adjacent = if later { id.saturating_add(1).min(last) } else { id.saturating_sub(1) };
+        self.event = Some(EventId(adjacent));
     }
 
     /// Scrolls the focused pane, down if `rows` is positive. The events pane counts its offset from
     /// the newest row, so the sign is reversed there.
     pub fn scroll_by(&mut self, rows: isize) {
-        let rows = if self.focus == Pane::Events { -rows } else { rows };
         if self.focus == Pane::Events {
             // Deselect the event, because the events pane would otherwise scroll back to keep it in
             // view.
             self.event = None;
+            self.scroll = self.scroll.saturating_add_signed(-rows);
+        } else {
+            self.scroll = self.scroll.saturating_add_signed(rows);
         }
-        self.scroll = self.scroll.saturating_add_signed(rows);
     }
 
     /// Opens whatever is selected: moves the run to a selected event, or shows a selected node or
     /// client in the inspector.
     pub(crate) fn open_selection(&mut self) {
-        let parting = self.comparison().and_then(|other| other.twin.shared.parting);
-        if let Some(parting) = parting {
-            self.seek(Seek::Time(parting.at));
+        if let Some(comparison) = self.comparison()
+            && let Some(divergence) = comparison.twin.shared.parting
+        {
+            self.seek(Seek::Time(divergence.at));
             return;
         }
         if self.shows_rows() && self.event.is_some() {
             let is_open = self.picture == Picture::SpaceTime(self.event);
-            self.picture = Picture::SpaceTime(self.event.filter(|_| !is_open));
+            let opened_event = if is_open { None } else { self.event };
+            self.picture = Picture::SpaceTime(opened_event);
             return;
         }
-        let node =
-            self.aimed().filter(|_| !self.details && self.shown_target() == Selection::Nothing);
-        self.aim = node.map_or(self.selection(), Selection::Member);
-        match (self.shown_target(), self.focus) {
-            (Selection::Record(id), _) => {
+
+        // On the overview, the target of the next fault stands in for a missing selection.
+        if !self.details
+            && self.shown_target() == Selection::Nothing
+            && let Some(node) = self.aimed()
+        {
+            self.select(Selection::Member(node));
+        }
+
+        match self.shown_target() {
+            Selection::Record(id) => {
                 self.seek(Seek::Record(id));
             }
-            (Selection::Nothing, _) => {
-                let first = self.scene.nodes.first().map(|node| node.address);
-                let found = self.leader().or(first);
-                self.aim = found.map_or(Selection::Nothing, Selection::Member);
+            Selection::Nothing => {
+                let first_node = self.scene.nodes.first().map(|node| node.address);
+                self.aim =
+                    self.leader().or(first_node).map_or(Selection::Nothing, Selection::Member);
             }
-            (_, Pane::Inspector) => self.zoomed = !self.zoomed,
-            _ => {
-                // From the overview, the inspector takes the whole screen.
-                self.is_inspecting = !self.details;
-                self.zoomed |= !self.details;
-                self.details = true;
-                self.focus = Pane::Inspector;
-                self.scroll = 0;
-            }
+            _ if self.focus == Pane::Inspector => self.zoomed = !self.zoomed,
+            _ => self.open_inspector(),
         }
     }
 
+    fn open_inspector(&mut self) {
+        // From the overview, the inspector takes the whole screen.
+        let is_from_overview = !self.details;
+        self.is_inspecting = is_from_overview;
+        self.zoomed |= is_from_overview;
+
+        self.details = true;
+        self.focus = Pane::Inspector;
+        self.scroll = 0;
+    }
+
     pub(crate) fn toggle_details(&mut self) {
-        (self.details, self.zoomed, self.is_inspecting) = (!self.details, false, false);
-        (self.focus, self.scroll) = (Pane::Grid, 0);
+        self.details = !self.details;
+        self.zoomed = false;
+        self.is_inspecting = false;
+        self.focus = Pane::Grid;
+        self.scroll = 0;
     }
 
     /// Shows the panes, and moves the focus `by` places on.
     pub(crate) fn focus_pane(&mut self, by: usize) {
-        let here = Pane::ALL.iter().position(|it| *it == self.focus).unwrap_or(0);
-        (self.details, self.focus, self.scroll) =
-            (true, Pane::ALL[(here + by) % Pane::ALL.len()], 0);
+        let current = Pane::ALL.iter().position(|pane| *pane == self.focus).unwrap_or(0);
+        self.details = true;
+        self.focus = Pane::ALL[(current + by) % Pane::ALL.len()];
+        self.scroll = 0;
     }
 }

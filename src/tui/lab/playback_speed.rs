@@ -7,19 +7,26 @@ use super::auto_speed::RecommendedSpeed;
 pub use crate::compat::types::tui_lab_playback_speed::*;
 use crate::sim::Span;
 
-/// The selectable speeds, as (virtual time, wall-clock time) ratios. The last is full speed.
-const SPEEDS: [(u64, u64); 11] = [
-    (1, 100),
-    (1, 50),
-    (1, 20),
-    (1, 10),
-    (1, 5),
-    (1, 2),
-    (1, 1),
-    (2, 1),
-    (5, 1),
-    (10, 1),
-    (UNLIMITED_RATIO, 1),
+/// A speed at which `simulated` units of virtual time pass in `real` units of wall-clock time.
+#[derive(Clone, Copy, Debug)]
+struct Ratio {
+    simulated: u64,
+    real: u64,
+}
+
+/// The selectable speeds. The last is full speed.
+const SPEEDS: [Ratio; 11] = [
+    Ratio { simulated: 1, real: 100 },
+    Ratio { simulated: 1, real: 50 },
+    Ratio { simulated: 1, real: 20 },
+    Ratio { simulated: 1, real: 10 },
+    Ratio { simulated: 1, real: 5 },
+    Ratio { simulated: 1, real: 2 },
+    Ratio { simulated: 1, real: 1 },
+    Ratio { simulated: 2, real: 1 },
+    Ratio { simulated: 5, real: 1 },
+    Ratio { simulated: 10, real: 1 },
+    Ratio { simulated: UNLIMITED_RATIO, real: 1 },
 ];
 /// The ratio of virtual to wall-clock time that means "as fast as possible". No machine can reach
 /// it.
@@ -79,7 +86,7 @@ pub struct PlaybackSpeed {
 
 impl Default for PlaybackSpeed {
     fn default() -> PlaybackSpeed {
-        PlaybackSpeed::from(DEFAULT_SPEED)
+        PlaybackSpeed::automatic(DEFAULT_SPEED)
     }
 }
 
@@ -88,13 +95,13 @@ impl PlaybackSpeed {
     /// over seconds rather than milliseconds, so they play in real time.
     pub fn fitting(protocol: &str) -> PlaybackSpeed {
         let is_slow = matches!(protocol, "gossip" | "mesh" | "phi-accrual" | "swim");
-        PlaybackSpeed::from(if is_slow { REAL_TIME } else { DEFAULT_SPEED })
+        PlaybackSpeed::automatic(if is_slow { REAL_TIME } else { DEFAULT_SPEED })
     }
 
-    fn from(usual: usize) -> PlaybackSpeed {
+    fn automatic(base: usize) -> PlaybackSpeed {
         PlaybackSpeed {
-            chosen: usual,
-            auto_base: Some(usual),
+            chosen: base,
+            auto_base: Some(base),
             recommended: RecommendedSpeed::Steady,
             slow_motion_left_us: None,
             remainder: 0,
@@ -110,10 +117,11 @@ impl PlaybackSpeed {
     /// end.
     pub fn take_at_most(&mut self, span: Span) {
         self.slow_motion_left_us = Some(SLOW_MOTION_US);
-        let takes = |&(times, over): &(u64, u64)| span.0 * over / times <= AUDIENCE_WAIT_US;
-        let enough = SPEEDS.iter().position(takes).unwrap_or(SPEEDS.len() - 1);
-        if enough > self.chosen {
-            self.choose(enough);
+        let is_fast_enough =
+            |ratio: &Ratio| span.0 * ratio.real / ratio.simulated <= AUDIENCE_WAIT_US;
+        let needed = SPEEDS.iter().position(is_fast_enough).unwrap_or(SPEEDS.len() - 1);
+        if needed > self.chosen {
+            self.choose(needed);
         }
     }
 
@@ -121,47 +129,57 @@ impl PlaybackSpeed {
     /// its messages can be followed. Returns whether it did.
     pub(crate) fn fill(&mut self, span: Span) -> bool {
         self.take_at_most(span);
-        let fits = |speed: &usize| span.0.saturating_mul(SPEEDS[*speed].1) <= AUDIENCE_WAIT_US;
-        let slower = (REST_SPEED..DEFAULT_SPEED).find(fits);
-        let slower = slower.filter(|_| self.auto_base == Some(DEFAULT_SPEED));
-        if let Some(speed) = slower {
-            (self.chosen, self.auto_base) = (speed, Some(speed));
+        if self.auto_base != Some(DEFAULT_SPEED) {
+            return false;
         }
-        slower.is_some()
+
+        let fits = |speed: &usize| span.0.saturating_mul(SPEEDS[*speed].real) <= AUDIENCE_WAIT_US;
+        let Some(slowest) = (REST_SPEED..DEFAULT_SPEED).find(fits) else { return false };
+        self.chosen = slowest;
+        self.auto_base = Some(slowest);
+        true
     }
 
     /// Applies the recommended speed, unless the user set the speed.
-    pub fn follow(&mut self, tempo: RecommendedSpeed) {
-        let Some(usual) = self.auto_base else { return };
-        let tempo =
-            if self.slow_motion_left_us == Some(0) { RecommendedSpeed::Seen } else { tempo };
-        (self.recommended, self.is_in_shot) = (tempo, false);
-        self.chosen = match tempo {
-            RecommendedSpeed::Steady => usual,
-            RecommendedSpeed::Slow(_) => usual.saturating_sub(SLOWER),
-            RecommendedSpeed::Hurry | RecommendedSpeed::Seen => usual + FASTER,
-            RecommendedSpeed::Opening => usual + STARTUP_BOOST,
+    pub fn follow(&mut self, recommended: RecommendedSpeed) {
+        let Some(base) = self.auto_base else { return };
+        let is_slow_motion_used_up = self.slow_motion_left_us == Some(0);
+        self.recommended =
+            if is_slow_motion_used_up { RecommendedSpeed::Seen } else { recommended };
+        self.is_in_shot = false;
+        self.chosen = match self.recommended {
+            RecommendedSpeed::Steady => base,
+            RecommendedSpeed::Slow(_) => base.saturating_sub(SLOWER),
+            RecommendedSpeed::Hurry | RecommendedSpeed::Seen => base + FASTER,
+            RecommendedSpeed::Opening => base + STARTUP_BOOST,
         };
     }
 
     /// Plays so slowly that a message of this `latency` can be followed, unless the user set the
     /// speed.
     pub(super) fn rest(&mut self, latency: Span) {
-        let Some(usual) = self.auto_base else { return };
+        let Some(base) = self.auto_base else { return };
+        self.recommended = RecommendedSpeed::Steady;
+        self.is_in_shot = false;
+
         // The mean latency is about half of the longest.
-        let is_slow = |speed: &usize| latency.0 * SPEEDS[*speed].1 >= FOLLOWED_US * 2;
-        let speed = (REST_SPEED..=usual).rfind(is_slow).unwrap_or(REST_SPEED);
-        (self.recommended, self.is_in_shot) = (RecommendedSpeed::Steady, false);
-        self.chosen = if usual == DEFAULT_SPEED { speed } else { usual };
+        let is_slow_enough = |speed: &usize| latency.0 * SPEEDS[*speed].real >= FOLLOWED_US * 2;
+        self.chosen = if base == DEFAULT_SPEED {
+            (REST_SPEED..=DEFAULT_SPEED).rfind(is_slow_enough).unwrap_or(REST_SPEED)
+        } else {
+            base
+        };
     }
 
     /// Notes that a shot times the ticks, with its messages this many times slower than real time.
     /// Does nothing if the user set the speed.
-    pub(super) fn slow_down(&mut self, slowdown: u64, tempo: RecommendedSpeed) {
-        if self.auto_base.is_some() {
-            self.chosen = SPEEDS.iter().position(|it| it.1 <= slowdown).unwrap_or(REAL_TIME);
-            (self.recommended, self.is_in_shot) = (tempo, true);
+    pub(super) fn slow_down(&mut self, slowdown: u64, recommended: RecommendedSpeed) {
+        if self.is_by_hand() {
+            return;
         }
+        self.chosen = SPEEDS.iter().position(|ratio| ratio.real <= slowdown).unwrap_or(REAL_TIME);
+        self.recommended = recommended;
+        self.is_in_shot = true;
     }
 
     /// Returns whether the user has chosen a speed above real time, at which nothing can be followed.
@@ -172,12 +190,15 @@ impl PlaybackSpeed {
     /// Plays in real time, or faster if `span` would otherwise take longer than `real_us`. Does
     /// nothing if the user set the speed.
     pub(super) fn catch_up(&mut self, span: Span, real_us: u64) {
-        if self.auto_base.is_some() {
-            let fastest = SPEEDS.len() - 2;
-            let is_enough = |speed: &usize| span.0 <= real_us.saturating_mul(SPEEDS[*speed].0);
-            self.chosen = (REAL_TIME..fastest).find(is_enough).unwrap_or(fastest);
-            (self.recommended, self.is_in_shot) = (RecommendedSpeed::Hurry, false);
+        if self.is_by_hand() {
+            return;
         }
+        let fastest_limited = SPEEDS.len() - 2;
+        let is_fast_enough =
+            |speed: &usize| span.0 <= real_us.saturating_mul(SPEEDS[*speed].simulated);
+        self.chosen = (REAL_TIME..fastest_limited).find(is_fast_enough).unwrap_or(fastest_limited);
+        self.recommended = RecommendedSpeed::Hurry;
+        self.is_in_shot = false;
     }
 
     /// Returns whether the protocol acts over seconds, and so plays in real time.
@@ -192,9 +213,9 @@ impl PlaybackSpeed {
 
     /// Slows playback near the events of an incident and speeds it up between them, unless the user
     /// set the speed.
-    pub(super) fn follow_incident(&mut self, interest: EventProximity) {
+    pub(super) fn follow_incident(&mut self, proximity: EventProximity) {
         if self.auto_base.is_some() {
-            self.chosen = match interest {
+            self.chosen = match proximity {
                 EventProximity::High => REAL_TIME - 1,
                 EventProximity::Normal => REAL_TIME + 1,
                 EventProximity::Low => REAL_TIME + 3,
@@ -209,58 +230,66 @@ impl PlaybackSpeed {
 
     /// Chooses the next faster speed; returns whether there is one.
     pub fn faster(&mut self) -> bool {
-        let there_is = self.chosen + 1 < SPEEDS.len();
-        self.choose(self.chosen + usize::from(there_is));
-        there_is
+        let has_faster = self.chosen + 1 < SPEEDS.len();
+        self.choose(if has_faster { self.chosen + 1 } else { self.chosen });
+        has_faster
     }
 
     /// Chooses the next slower speed; returns whether there is one.
     pub fn slower(&mut self) -> bool {
-        let there_is = self.chosen > 0;
-        self.choose(self.chosen - usize::from(there_is));
-        there_is
+        let has_slower = self.chosen > 0;
+        self.choose(self.chosen.saturating_sub(1));
+        has_slower
     }
 
+    /// Fixes the speed, which ends automatic playback.
     fn choose(&mut self, chosen: usize) {
-        *self = PlaybackSpeed { auto_base: None, ..PlaybackSpeed::from(chosen) };
+        *self = PlaybackSpeed { auto_base: None, ..PlaybackSpeed::automatic(chosen) };
     }
 
     /// Returns the virtual time to simulate for a tick of `real_us` wall-clock microseconds.
     pub fn due(&mut self, real_us: u64) -> Span {
-        let (times, over) = SPEEDS[self.chosen];
-        if matches!(self.recommended, RecommendedSpeed::Slow(_)) {
-            self.slow_motion_left_us =
-                self.slow_motion_left_us.map(|left| left.saturating_sub(real_us));
+        if matches!(self.recommended, RecommendedSpeed::Slow(_))
+            && let Some(left_us) = &mut self.slow_motion_left_us
+        {
+            *left_us = left_us.saturating_sub(real_us);
         }
-        let parts = real_us.min(TICK_MAX_US) * times + self.remainder;
-        self.remainder = parts % over;
-        Span(parts / over)
+
+        let ratio = SPEEDS[self.chosen];
+        let numerator = real_us.min(TICK_MAX_US) * ratio.simulated + self.remainder;
+        self.remainder = numerator % ratio.real;
+        Span(numerator / ratio.real)
     }
 
     /// Converts wall-clock microseconds to virtual time at the current speed.
     pub fn within(&self, real_us: u64) -> Span {
-        let (times, over) = SPEEDS[self.chosen];
-        Span(real_us * times / over)
+        let ratio = SPEEDS[self.chosen];
+        Span(real_us * ratio.simulated / ratio.real)
     }
 
     /// Updates the measured playback speed: `made` is the virtual time simulated in `real_us`
     /// wall-clock microseconds, and `behind` is whether that fell short of the chosen speed.
     pub fn made(&mut self, made: Span, real_us: u64, behind: bool) {
-        let now = made.0.saturating_mul(1_000) / real_us.clamp(1, TICK_MAX_US);
+        let sample = made.0.saturating_mul(1_000) / real_us.clamp(1, TICK_MAX_US);
         // Use a moving average with weight 1/4, so that the displayed number is steady enough to
         // read.
-        self.measured =
-            if self.measured == 0 { now } else { (self.measured * 3).saturating_add(now) / 4 };
+        self.measured = if self.measured == 0 {
+            sample
+        } else {
+            (self.measured * 3).saturating_add(sample) / 4
+        };
         self.behind = behind;
     }
 
     /// Formats the speed for runs in which a virtual second represents a minute: `1 minute per
     /// second`.
     pub fn minutes(&self) -> String {
-        let (times, over) = SPEEDS[self.chosen];
-        let made = self.measured / 1_000;
-        match if self.behind && made > 0 { made } else { times / over } {
-            0 => format!("1 minute per {over} seconds"),
+        let ratio = SPEEDS[self.chosen];
+        let measured = self.measured / 1_000;
+        let minutes_per_second =
+            if self.behind && measured > 0 { measured } else { ratio.simulated / ratio.real };
+        match minutes_per_second {
+            0 => format!("1 minute per {} seconds", ratio.real),
             1 => "1 minute per second".to_owned(),
             many => format!("{many} minutes per second"),
         }
@@ -268,28 +297,37 @@ impl PlaybackSpeed {
 
     /// Formats the speed: `1/10 of real time`, `full speed, 212 times real time`.
     pub fn words(&self) -> String {
-        let (times, over) = SPEEDS[self.chosen];
-        let chosen = match (times, over) {
-            (UNLIMITED_RATIO, _) => "full speed".to_owned(),
-            (1, 1) => "real time".to_owned(),
-            (1, over) => format!("1/{over} of real time"),
-            (times, _) => format!("{times} times real time"),
-        };
-        if !self.behind || self.measured == 0 || self.is_in_shot {
-            return match self.recommended {
-                RecommendedSpeed::Slow(reason) => format!("slowed for {reason}"),
-                RecommendedSpeed::Hurry => "fast-forward".to_owned(),
-                RecommendedSpeed::Opening => "starting up".to_owned(),
-                RecommendedSpeed::Steady if self.is_in_shot => "slow motion".to_owned(),
-                RecommendedSpeed::Steady | RecommendedSpeed::Seen => chosen,
-            };
+        let shows_measured = self.behind && self.measured > 0 && !self.is_in_shot;
+        if shows_measured {
+            return self.measured_words();
         }
-        let (whole, tenths) = (self.measured / 1_000, self.measured / 100 % 10);
-        let made = if whole >= 10 { whole.to_string() } else { format!("{whole}.{tenths}") };
-        if times == UNLIMITED_RATIO {
-            format!("full speed, {made} times real time")
+        match self.recommended {
+            RecommendedSpeed::Slow(reason) => format!("slowed for {reason}"),
+            RecommendedSpeed::Hurry => "fast-forward".to_owned(),
+            RecommendedSpeed::Opening => "starting up".to_owned(),
+            RecommendedSpeed::Steady if self.is_in_shot => "slow motion".to_owned(),
+            RecommendedSpeed::Steady | RecommendedSpeed::Seen => self.chosen_words(),
+        }
+    }
+
+    fn chosen_words(&self) -> String {
+        match SPEEDS[self.chosen] {
+            Ratio { simulated: UNLIMITED_RATIO, .. } => "full speed".to_owned(),
+            Ratio { simulated: 1, real: 1 } => "real time".to_owned(),
+            Ratio { simulated: 1, real } => format!("1/{real} of real time"),
+            Ratio { simulated, .. } => format!("{simulated} times real time"),
+        }
+    }
+
+    /// Formats the chosen speed together with the lower one that was achieved.
+    fn measured_words(&self) -> String {
+        let whole = self.measured / 1_000;
+        let tenths = self.measured / 100 % 10;
+        let actual = if whole >= 10 { whole.to_string() } else { format!("{whole}.{tenths}") };
+        if SPEEDS[self.chosen].simulated == UNLIMITED_RATIO {
+            format!("full speed, {actual} times real time")
         } else {
-            format!("{chosen} (actual: {made}x)")
+            format!("{} (actual: {actual}x)", self.chosen_words())
         }
     }
 }
@@ -350,7 +388,7 @@ mod tests {
 
     #[test]
     fn incident_speed_is_shown_in_minutes_per_second() {
-        let mut pace = PlaybackSpeed::from(REAL_TIME);
+        let mut pace = PlaybackSpeed::automatic(REAL_TIME);
         assert_eq!(pace.minutes(), "1 minute per second");
         pace.faster();
         assert_eq!(pace.minutes(), "2 minutes per second");

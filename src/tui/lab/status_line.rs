@@ -26,41 +26,53 @@ impl Default for StatusLine {
     }
 }
 
+impl StatusLine {
+    const fn styled(ink: StyleRole, text: String) -> StatusLine {
+        StatusLine { ink, text }
+    }
+}
+
 /// Describes the latest significant event up to the current position.
 pub fn newest(lab: &Lab) -> StatusLine {
     let Some(milestone) = newest_milestone(lab) else {
-        let ordinary = match lab.session.custom_protocol() {
+        let description = match lab.session.custom_protocol() {
             Some(custom) => custom.description(),
             None => lab.session.scenario().protocol.entry().ordinary,
         };
-        return StatusLine { ink: StyleRole::Text, text: ordinary.to_owned() };
+        return StatusLine::styled(StyleRole::Text, description.to_owned());
     };
-    let (style, sentence) = describe_milestone(lab, milestone);
-    let hint = match event_glyphs::next_planned(&lab.session) {
-        _ if !lab.faults.is_empty() => String::new(),
-        Some(planned) => format!(" {planned}"),
-        None => " Press 1-9 to inject a fault.".to_owned(),
+
+    let event = describe_milestone(lab, milestone);
+    let hint = if !lab.faults.is_empty() {
+        String::new()
+    } else if let Some(planned) = event_glyphs::next_planned(&lab.session) {
+        format!(" {planned}")
+    } else {
+        " Press 1-9 to inject a fault.".to_owned()
     };
-    StatusLine { ink: style, text: format!("{} {sentence}{hint}", milestone.at) }
+    StatusLine::styled(event.ink, format!("{} {}{hint}", milestone.at, event.text))
 }
 
 /// Finds the latest notable event (milestone) other than a routine commit. An injected fault takes
 /// precedence over the state change or error that it causes at the same instant.
 fn newest_milestone(lab: &Lab) -> Option<&Milestone> {
-    let here = lab.session.position().moves;
-    let so_far = lab.session.milestones().rev().skip_while(|m| m.moves > here);
+    let position = lab.session.position().moves;
     let mut notable =
-        so_far.filter(|m| m.kind() != Kind::Commit && !m.is_mislabelled(&lab.session));
+        lab.session.milestones().rev().skip_while(|milestone| milestone.moves > position).filter(
+            |milestone| milestone.kind() != Kind::Commit && !milestone.is_mislabelled(&lab.session),
+        );
+
     let newest = notable.next()?;
     if !matches!(newest.kind(), Kind::Life | Kind::Error) {
         return Some(newest);
     }
-    let mut together = notable.take_while(|m| m.at == newest.at);
-    Some(together.find(|m| m.kind() == Kind::Input).unwrap_or(newest))
+    let mut simultaneous = notable.take_while(|milestone| milestone.at == newest.at);
+    let input = simultaneous.find(|milestone| milestone.kind() == Kind::Input);
+    Some(input.unwrap_or(newest))
 }
 
-fn describe_milestone(lab: &Lab, milestone: &Milestone) -> (StyleRole, String) {
-    match &milestone.what {
+fn describe_milestone(lab: &Lab, milestone: &Milestone) -> StatusLine {
+    let (style, text) = match &milestone.what {
         MilestoneEvent::Leads { who, role: Role::Leader, word, epoch } => {
             (StyleRole::Leader, format!("{who} is elected leader for {word} {epoch}."))
         }
@@ -84,7 +96,7 @@ fn describe_milestone(lab: &Lab, milestone: &Milestone) -> (StyleRole, String) {
         }
         MilestoneEvent::Injected(id) => (StyleRole::Active, describe_injection(lab, *id)),
         MilestoneEvent::Healed(id) => {
-            (StyleRole::Contained, format!("{id} healed: {}.", label(lab, *id)))
+            (StyleRole::Contained, format!("{id} healed: {}.", fault_label(lab, *id)))
         }
         MilestoneEvent::Switched(name, on) => {
             (StyleRole::Accent, format!("{}.", describe_toggle(name, *on, Tense::Present)))
@@ -96,27 +108,27 @@ fn describe_milestone(lab: &Lab, milestone: &Milestone) -> (StyleRole, String) {
         },
         MilestoneEvent::Decided(slot) => (StyleRole::Text, format!("Slot {slot} is committed.")),
         MilestoneEvent::Found(property, grade, subject) => {
-            describe_finding(lab, milestone, property, *grade, *subject)
+            return describe_finding(lab, milestone, property, *grade, *subject);
         }
+    };
+    StatusLine::styled(style, text)
+}
+
+fn fault_label(lab: &Lab, id: FaultId) -> String {
+    match lab.faults.iter().find(|(fault, _)| fault.id == id) {
+        Some((fault, _)) => event_glyphs::fault(&lab.session, fault),
+        None => "a fault".to_owned(),
     }
 }
 
-fn label(lab: &Lab, id: FaultId) -> String {
-    let found = lab.faults.iter().find(|(fault, _)| fault.id == id);
-    found
-        .map_or_else(|| "a fault".to_owned(), |(fault, _)| event_glyphs::fault(&lab.session, fault))
-}
-
 fn describe_injection(lab: &Lab, id: FaultId) -> String {
-    let found = lab.faults.iter().find(|(fault, _)| fault.id == id);
-    let summary = match found {
-        Some((fault, stage)) => {
-            lab.latent_reason(fault, *stage).unwrap_or(faults::variant(&fault.spec).summary)
-        }
-        None => "",
+    let label = fault_label(lab, id);
+    let Some((fault, status)) = lab.faults.iter().find(|(fault, _)| fault.id == id) else {
+        return format!("Fault {id}: {label}. ");
     };
-    let class = found.map(|(fault, _)| format!(" ({})", faults::class(&fault.spec).title()));
-    format!("Fault {id}{}: {}. {summary}", class.unwrap_or_default(), label(lab, id))
+    let class = faults::class(&fault.spec).title();
+    let summary = lab.latent_reason(fault, *status).unwrap_or(faults::variant(&fault.spec).summary);
+    format!("Fault {id} ({class}): {label}. {summary}")
 }
 
 /// Formats an oracle's finding for the status line: its severity and name, followed by the oracle's
@@ -127,7 +139,7 @@ fn describe_finding(
     property: &'static str,
     grade: Severity,
     subject: Subject,
-) -> (StyleRole, String) {
+) -> StatusLine {
     let message = lab.session.signals().find_map(|signal| match signal {
         Signal::Raised(finding)
             if finding.event == milestone.record
@@ -139,6 +151,7 @@ fn describe_finding(
         _ => None,
     });
     let message = lab.session.rename(message.unwrap_or(""));
+
     let (style, word) = match grade {
         Severity::Deviation => (StyleRole::Error, "Error"),
         Severity::Breach => (StyleRole::Error, "Safety violation"),
@@ -147,5 +160,5 @@ fn describe_finding(
     };
     let names = display_names::for_property(property);
     let class = names.class.map_or_else(String::new, |class| format!(" ({})", class.title()));
-    (style, format!("{word}: {}{class}. {message}", names.violation))
+    StatusLine::styled(style, format!("{word}: {}{class}. {message}", names.violation))
 }
