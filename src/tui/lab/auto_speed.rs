@@ -7,9 +7,9 @@
 use super::Lab;
 #[doc(hidden)]
 pub use crate::compat::types::tui_lab_auto_speed::*;
-use crate::lab::{Kind, MilestoneEvent};
+use crate::lab::{Kind, Milestone, MilestoneEvent};
 use crate::oracles::Severity;
-use crate::sim::{Instant, ProcessState, Role, Span};
+use crate::sim::{Instant, ProcessState, Role, Span, WorldSnapshot};
 use crate::tui::widgets::event_glyphs;
 
 /// The recommended playback speed.
@@ -41,43 +41,67 @@ const MILESTONES_MAX: usize = 64;
 
 /// Returns the recommended speed for the current state of the run.
 pub fn read(lab: &Lab) -> RecommendedSpeed {
-    let scene = &lab.scene;
-    let here = lab.session.next_record();
     if is_starting_up(lab) {
         return RecommendedSpeed::Opening;
     }
-    let recent = lab.session.milestones().rev().skip_while(|m| m.record >= here);
-    let recent = recent.take(MILESTONES_MAX).take_while(|m| scene.now.since(m.at) <= SLOW_PERIOD);
-    let slow = recent.filter_map(|milestone| match (&milestone.what, milestone.kind()) {
-        (MilestoneEvent::Injected(_), _) => {
-            (scene.now.since(milestone.at) <= FAULT_PERIOD).then_some("a fault")
-        }
-        (_, Kind::Election) => Some("an election"),
-        (MilestoneEvent::Found(_, Severity::Breach, _), _) => Some("a violation"),
-        _ => None,
-    });
-    if let Some(reason) = slow.last() {
+    if let Some(reason) = recent_slow_reason(lab) {
         return RecommendedSpeed::Slow(reason);
     }
-    let up = || scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
-    let asks = |role| matches!(role, Role::Candidate | Role::PreCandidate);
-    let silent = || !scene.flights.iter().any(|f| f.from.is_node() && f.to.is_node());
-    // Slow down during an election, that is, while any node is a candidate. Do not slow down if no
-    // message is in flight and no disk write is pending: the vote was split, and the candidates are
-    // only waiting for a timeout.
-    if up().any(|node| asks(node.glance.role)) && !(silent() && up().all(|n| n.unsynced == 0)) {
+    if is_electing(&lab.scene) {
         return RecommendedSpeed::Slow("an election");
     }
-    let leaderless = lab.leader().is_none() && !event_glyphs::are_equals(&scene.nodes);
-    if leaderless && silent() { RecommendedSpeed::Hurry } else { RecommendedSpeed::Steady }
+
+    let is_leaderless = lab.leader().is_none() && !event_glyphs::are_equals(&lab.scene.nodes);
+    if is_leaderless && are_nodes_silent(&lab.scene) {
+        RecommendedSpeed::Hurry
+    } else {
+        RecommendedSpeed::Steady
+    }
+}
+
+/// Returns the reason of the oldest recent milestone that slows playback down.
+fn recent_slow_reason(lab: &Lab) -> Option<&'static str> {
+    let now = lab.scene.now;
+    lab.past_milestones()
+        .take(MILESTONES_MAX)
+        .take_while(|milestone| now.since(milestone.at) <= SLOW_PERIOD)
+        .filter_map(|milestone| slow_reason(milestone, now))
+        .last()
+}
+
+fn slow_reason(milestone: &Milestone, now: Instant) -> Option<&'static str> {
+    match milestone.what {
+        MilestoneEvent::Injected(_) if now.since(milestone.at) <= FAULT_PERIOD => Some("a fault"),
+        MilestoneEvent::Found(_, Severity::Breach, _) => Some("a violation"),
+        _ if milestone.kind() == Kind::Election => Some("an election"),
+        _ => None,
+    }
+}
+
+/// Returns whether any node is a candidate. That does not count if no message is in flight and no
+/// disk write is pending: the vote was split, and the candidates are only waiting for a timeout.
+fn is_electing(scene: &WorldSnapshot) -> bool {
+    let running_nodes = || scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
+    let has_candidate = running_nodes()
+        .any(|node| matches!(node.glance.role, Role::Candidate | Role::PreCandidate));
+    if !has_candidate {
+        return false;
+    }
+    let is_idle = are_nodes_silent(scene) && running_nodes().all(|node| node.unsynced == 0);
+    !is_idle
+}
+
+/// Returns whether no message is in flight from one node to another.
+fn are_nodes_silent(scene: &WorldSnapshot) -> bool {
+    !scene.flights.iter().any(|message| message.from.is_node() && message.to.is_node())
 }
 
 /// Returns whether the cluster is starting up: it has clients, has served no request yet and has no
 /// faults.
 pub(super) fn is_starting_up(lab: &Lab) -> bool {
-    let served = || lab.session.panel().truth().history().recent().next().is_some();
+    let has_served = || lab.session.panel().truth().history().recent().next().is_some();
     let is_early = lab.scene.now < STARTUP_END && lab.scene.clients > 0;
-    is_early && lab.faults.is_empty() && !lab.is_in_exercise() && !served()
+    is_early && lab.faults.is_empty() && !lab.is_in_exercise() && !has_served()
 }
 
 impl Lab {

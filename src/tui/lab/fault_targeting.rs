@@ -19,62 +19,103 @@ const SERVING_PERIOD: Span = Span::secs(1);
 impl Lab {
     /// Returns the target of the next fault.
     pub fn target(&self) -> Target {
-        match self.selection() {
-            Selection::Member(node) | Selection::Link(node, _) if node.is_node() => {
-                Target::Node(node)
-            }
-            _ => match self.last_target().filter(|node| !self.is_down(*node)) {
-                Some(node) => Target::Node(node),
-                None => self
-                    .fallback_target()
-                    .or_else(|| self.manual_target())
-                    .map_or(Target::Leader, Target::Node),
-            },
+        if let Selection::Member(selected) | Selection::Link(selected, _) = self.selection()
+            && selected.is_node()
+        {
+            return Target::Node(selected);
+        }
+        if let Some(node) = self.last_target()
+            && !self.is_down(node)
+        {
+            return Target::Node(node);
+        }
+        match self.fallback_target().or_else(|| self.manual_target()) {
+            Some(node) => Target::Node(node),
+            None => Target::Leader,
         }
     }
 
+    /// Returns the target of a fault of this variant.
     fn target_for(&self, variant: &Variant) -> Target {
         let is_gray = GRAY.variants.iter().any(|gray| gray.name == variant.name);
-        if is_gray { self.gray_target() } else { self.target() }
+        let target = if is_gray { self.gray_target() } else { self.target() };
+        if target == Target::Leader
+            && self.needs_address(variant)
+            && let Some(leader) = self.leader()
+        {
+            return Target::Node(leader);
+        }
+        target
+    }
+
+    /// Returns whether a variant needs a concrete node in place of "the leader". A fault on a link
+    /// does. So does a split, if the leader's followers include a lock service.
+    fn needs_address(&self, variant: &Variant) -> bool {
+        let is_on_link = variant.takes.contains(&TargetKind::Link);
+        let splits_lock_service = variant.name == SPLIT.name
+            && self.session.scenario().characteristics(false).lock_service.is_some();
+        is_on_link || splits_lock_service
+    }
+
+    /// Returns whether an exercise says which node to select. A task leaves that to the user.
+    fn is_target_prescribed(&self) -> bool {
+        self.is_in_exercise() && self.attempt().is_none()
     }
 
     /// Returns the target of a gray fault. That acts only on client requests, and the node that was
     /// hit last may have lost its clients since.
     pub(super) fn gray_target(&self) -> Target {
-        let is_free = !self.is_in_exercise() || self.attempt().is_some();
-        let is_cluster = self.session.scenario().services().is_none();
-        let is_unselected = self.selection() == Selection::Nothing && !self.is_stopped();
-        if !(is_free && is_cluster && is_unselected) {
+        let is_service_graph = self.session.scenario().services().is_some();
+        let has_selection = self.selection() != Selection::Nothing;
+        if self.is_target_prescribed() || is_service_graph || has_selection || self.is_stopped() {
             return self.target();
         }
         let Some(fallback) = self.fallback_target() else { return Target::Leader };
+
         let mut serving = self.requested_nodes(SERVING_PERIOD);
         serving.retain(|node| !self.is_down(*node));
-        let mark = self.last_target().filter(|mark| serving.contains(mark));
-        Target::Node(mark.or(serving.first().copied()).unwrap_or(fallback))
+        match self.last_target() {
+            Some(node) if serving.contains(&node) => Target::Node(node),
+            _ => Target::Node(serving.first().copied().unwrap_or(fallback)),
+        }
     }
 
     /// While the timers are stopped, no election happens by itself, so a fault must not wait for one.
     /// A node that the user has just crashed stays the target, so that they can restart it.
     fn manual_target(&self) -> Option<Address> {
-        let running = self.scene.nodes.iter().map(|it| it.address).find(|it| !self.is_down(*it));
-        self.last_target().or(running).filter(|_| self.is_stopped() && self.leader().is_none())
+        if !self.is_stopped() || self.leader().is_some() {
+            return None;
+        }
+        let mut nodes = self.scene.nodes.iter().map(|node| node.address);
+        let first_running = nodes.find(|node| !self.is_down(*node));
+        self.last_target().or(first_running)
     }
 
     pub(crate) fn is_down(&self, node: Address) -> bool {
-        self.scene.nodes.get(node.index()).is_some_and(|it| it.life == ProcessState::Down)
+        self.scene.nodes.get(node.index()).is_some_and(|state| state.life == ProcessState::Down)
+    }
+
+    /// Iterates over the nodes that are not down, which includes paused ones.
+    fn live_nodes(&self) -> impl Iterator<Item = &NodeSnapshot> {
+        self.scene.nodes.iter().filter(|node| node.life != ProcessState::Down)
     }
 
     /// Deselects a node that an injected fault has just crashed, so that the next fault has a
     /// running target. An exercise says which node to select, so there it stays.
     pub(crate) fn leave_crashed_target(&mut self) {
         self.refresh();
-        let is_crashed =
-            matches!(self.selection(), Selection::Member(it) if it.is_node() && self.is_down(it));
-        let is_free = !self.is_in_exercise() || self.attempt().is_some();
-        if is_crashed && is_free && !self.details {
-            (self.aim, self.mark) = (Selection::Nothing, None);
+        let Selection::Member(selected) = self.selection() else { return };
+        let has_crashed = selected.is_node() && self.is_down(selected);
+        if has_crashed && !self.is_target_prescribed() && !self.details {
+            self.reset_target();
         }
+    }
+
+    /// Forgets the selection and the last target, so that the next fault goes to the default
+    /// target.
+    pub(super) fn reset_target(&mut self) {
+        self.aim = Selection::Nothing;
+        self.mark = None;
     }
 
     /// Returns the node that a fault would affect now.
@@ -92,10 +133,12 @@ impl Lab {
     /// Returns the label of what a fault of `class` would target: `n2`, `the leader`, or a link
     /// such as `n1→n3` if the class has link faults.
     pub fn target_words(&self, class: &Class) -> String {
-        let of_links =
+        let has_link_faults =
             class.variants.iter().any(|variant| variant.takes.contains(&TargetKind::Link));
         match self.selection() {
-            Selection::Link(from, to) if from.is_node() && of_links => format!("{from}→{to}"),
+            Selection::Link(from, to) if from.is_node() && has_link_faults => {
+                format!("{from}→{to}")
+            }
             _ if class.name == GRAY.name => self.gray_target().to_string(),
             _ => self.target().to_string(),
         }
@@ -108,17 +151,23 @@ impl Lab {
     /// Prefers a running node that clients use, because many faults are visible only there. Falls
     /// back to any running node, and then to the first node.
     fn fallback_target(&self) -> Option<Address> {
-        let up = || self.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
-        let down = self.scene.nodes.len() - up().count();
-        let is_tolerated = down <= usize::from(self.session.scenario().bound().down);
-        let will_lead =
-            is_tolerated && up().any(|node| event_glyphs::awaits_leader(node.glance.role));
-        if will_lead || self.leader().is_some() {
+        if self.expects_leader() || self.leader().is_some() {
             return None;
         }
-        let called = self.recently_requested_nodes();
-        let first = up().find(|node| called.contains(&node.address)).or_else(|| up().next());
-        first.or(self.scene.nodes.first()).map(|node| node.address)
+        let requested = self.recently_requested_nodes();
+        let node = self
+            .live_nodes()
+            .find(|node| requested.contains(&node.address))
+            .or_else(|| self.live_nodes().next())
+            .or(self.scene.nodes.first())?;
+        Some(node.address)
+    }
+
+    /// Returns whether a node is waiting for a leader, and enough nodes are left to elect one.
+    fn expects_leader(&self) -> bool {
+        let down_count = self.scene.nodes.len() - self.live_nodes().count();
+        let is_tolerated = down_count <= usize::from(self.session.scenario().bound().down);
+        is_tolerated && self.live_nodes().any(|node| event_glyphs::awaits_leader(node.glance.role))
     }
 
     /// Returns the nodes that clients have recently sent requests to.
@@ -129,30 +178,33 @@ impl Lab {
     /// Like `recently_requested_nodes`, but looks back no further than `period`.
     fn requested_nodes(&self, period: Span) -> BTreeSet<Address> {
         let now = self.session.clock();
-        let newest = self.session.newest_records().take(RECORDS_READ_MAX);
-        let newest = newest.take_while(|record| now.since(record.at) <= period);
-        let called = newest.filter_map(|record| match (record.who, &record.what) {
-            (Some(Address::Client(_)), EventKind::Sent { to, .. }) => Some(*to),
-            _ => None,
-        });
-        called.collect()
+        self.session
+            .newest_records()
+            .take(RECORDS_READ_MAX)
+            .take_while(|record| now.since(record.at) <= period)
+            .filter_map(|record| match (record.who, &record.what) {
+                (Some(Address::Client(_)), EventKind::Sent { to, .. }) => Some(*to),
+                _ => None,
+            })
+            .collect()
     }
 
     /// Explains why a fault has no effect yet, if it is waiting for a leader or for a client
     /// request.
-    pub(super) fn latent_reason(&self, fault: &Fault, stage: FaultStatus) -> Option<&'static str> {
-        match (&fault.spec, fault.spec.target()) {
-            (_, Some(Target::Leader | Target::NextLeader | Target::Chosen(_))) => {
-                let waits = self.session.targets_of(fault.id).is_none();
-                waits.then_some("There is no leader yet. The fault applies to the next one.")
+    pub(super) fn latent_reason(&self, fault: &Fault, status: FaultStatus) -> Option<&'static str> {
+        let is_gray = matches!(
+            fault.spec,
+            FaultSpec::Gray { .. } | FaultSpec::GrayContent { .. } | FaultSpec::GrayLink { .. }
+        );
+        match fault.spec.target()? {
+            Target::Leader | Target::NextLeader | Target::Chosen(_) => {
+                let awaits_leader = self.session.targets_of(fault.id).is_none();
+                awaits_leader
+                    .then_some("There is no leader yet. The fault applies to the next one.")
             }
-            (
-                FaultSpec::Gray { .. } | FaultSpec::GrayContent { .. } | FaultSpec::GrayLink { .. },
-                Some(Target::Node(node)),
-            ) => {
-                let waits = stage == FaultStatus::Dormant
-                    && !self.recently_requested_nodes().contains(node);
-                waits.then_some("The fault is latent until a client sends this node a request.")
+            Target::Node(node) if is_gray && status == FaultStatus::Dormant => {
+                let is_idle = !self.recently_requested_nodes().contains(node);
+                is_idle.then_some("The fault is latent until a client sends this node a request.")
             }
             _ => None,
         }
@@ -161,87 +213,110 @@ impl Lab {
     /// Injects a fault into the current target. Returns a message for the user if the fault was
     /// refused, is latent or had a side effect.
     pub fn inject(&mut self, variant: &Variant) -> Option<String> {
-        let scenario = self.session.scenario();
-        let mut target = self.target_for(variant);
-        if scenario.nodes == 1 && variant.takes.contains(&TargetKind::Link) {
-            return Some(
-                "That fault needs a link between two nodes, and there is only one.".to_owned(),
-            );
+        if self.session.scenario().nodes == 1 && variant.takes.contains(&TargetKind::Link) {
+            let reason = "That fault needs a link between two nodes, and there is only one.";
+            return Some(reason.to_owned());
         }
-        // A fault on a link needs concrete endpoints, so replace the target "the leader" with the
-        // node that leads now. So does a split, if the leader's followers include a lock service.
-        let needs_address = variant.takes.contains(&TargetKind::Link)
-            || variant.name == SPLIT.name && scenario.characteristics(false).lock_service.is_some();
-        if let (Some(leader), Target::Leader, true) = (self.leader(), &target, needs_address) {
-            target = Target::Node(leader);
-        }
-        let mut fault = (variant.make)(&target, scenario.nodes);
-        if let FaultSpec::Correlated { domain, of, .. } = &mut fault
-            && self.selection() == Selection::Nothing
-            && let Some(node) = self.in_shared_domain(*domain)
-        {
-            *of = Some(Target::Node(node));
-        }
-        if let (Selection::Link(_, peer), true) = (self.selection(), self.aims_at_node()) {
-            match &mut fault {
-                FaultSpec::ChannelOmission { to, .. } | FaultSpec::SlowLink { to, .. } => {
-                    *to = Target::Node(peer);
-                }
-                _ => {}
-            }
-        }
+
+        let target = self.target_for(variant);
+        let fault = self.make_fault(variant, &target);
         if let Some(reason) = self.session.refusal(&fault) {
-            let restarted = self.restart_crashed(&fault);
-            return restarted.or_else(|| self.restart_advice(&fault)).or(Some(reason));
+            // A crash-recovery fault restarts a node that is already down.
+            if let Some(message) = self.restart_crashed(&fault) {
+                return Some(message);
+            }
+            return Some(self.restart_advice(&fault).unwrap_or(reason));
         }
         if let Some(reason) = self.refusal_in_other_run(&fault) {
             return Some(reason);
         }
-        let whole_cluster = match fault {
-            FaultSpec::Correlated { domain, .. } if scenario.is_one(domain) => Some(match domain {
+
+        // Without a selection, later faults go to the same node as this one.
+        if self.selection() == Selection::Nothing && fault.target().is_some() {
+            self.mark = self.node_of(&target);
+        }
+
+        let notice = self.injection_notice(&fault);
+        let mut limit_branch = None;
+        if self.needs_capacity_limit(&fault) {
+            let switch = CAPACITY_LIMIT.to_owned();
+            limit_branch = self.apply(RunCommand::Set { switch, on: true });
+        }
+        let fault_branch = self.apply(RunCommand::Inject { fault, heal_after: None });
+
+        match fault_branch.or(limit_branch) {
+            Some(branch) => Some(new_branch_message(&branch)),
+            None => notice,
+        }
+    }
+
+    /// Makes a fault of this variant for `target`. Without a selection, a correlated fault moves to
+    /// a shared failure domain. With a link selected, a link fault goes to that link.
+    fn make_fault(&self, variant: &Variant, target: &Target) -> FaultSpec {
+        let mut fault = (variant.make)(target, self.session.scenario().nodes);
+        match &mut fault {
+            FaultSpec::Correlated { domain, of, .. } => {
+                if self.selection() == Selection::Nothing
+                    && let Some(node) = self.node_in_shared_domain(*domain)
+                {
+                    *of = Some(Target::Node(node));
+                }
+            }
+            FaultSpec::ChannelOmission { to, .. } | FaultSpec::SlowLink { to, .. } => {
+                if let Selection::Link(sender, receiver) = self.selection()
+                    && sender.is_node()
+                    && receiver.is_node()
+                {
+                    *to = Target::Node(receiver);
+                }
+            }
+            _ => {}
+        }
+        fault
+    }
+
+    /// Says what the user may not expect of a fault that is about to be injected.
+    fn injection_notice(&self, fault: &FaultSpec) -> Option<String> {
+        if let Some(Target::Node(target)) = fault.target()
+            && let Some(node) = self.scene.nodes.iter().find(|node| node.address == *target)
+            && node.life == ProcessState::Down
+        {
+            return Some(format!(
+                "{target} has crashed, so the fault is latent until it restarts."
+            ));
+        }
+        if self.needs_capacity_limit(fault) {
+            let capacity = Span::secs(1).0 / LIMITED_SERVICE_TIME.0;
+            return Some(format!(
+                "From now on, each node can serve {capacity} requests per second."
+            ));
+        }
+        if let FaultSpec::Correlated { domain, .. } = *fault
+            && self.session.scenario().is_one(domain)
+        {
+            return Some(match domain {
                 Domain::Version => {
                     "All nodes run the same version, so all are affected.".to_owned()
                 }
                 _ => format!("All nodes are in one {}, so all are affected.", domain.word()),
-            }),
-            _ => None,
-        };
-        let is_down = |node: &&NodeSnapshot| {
-            node.life == ProcessState::Down && fault.target() == Some(&Target::Node(node.address))
-        };
-        let down = self.scene.nodes.iter().find(is_down).map(|node| node.address);
-        if self.selection() == Selection::Nothing && fault.target().is_some() {
-            self.mark = self.node_of(&target);
+            });
         }
-        let is_load = matches!(fault, FaultSpec::Surge { .. } | FaultSpec::Burst { .. });
-        let limits = is_load && self.has_unlimited_capacity();
-        let limit = RunCommand::Set { switch: CAPACITY_LIMIT.to_owned(), on: true };
-        let branched = limits.then(|| self.apply(limit)).flatten();
-        let branched = self.apply(RunCommand::Inject { fault, heal_after: None }).or(branched);
-        let limited = limits.then(|| {
-            let capacity = Span::secs(1).0 / LIMITED_SERVICE_TIME.0;
-            format!("From now on, each node can serve {capacity} requests per second.")
-        });
-        let down = || {
-            down.map(|node| {
-                format!("{node} has crashed, so the fault is latent until it restarts.")
-            })
-        };
-        branched
-            .map(|branch| new_branch_message(&branch))
-            .or_else(down)
-            .or(limited)
-            .or(whole_cluster)
+        None
+    }
+
+    fn needs_capacity_limit(&self, fault: &FaultSpec) -> bool {
+        let adds_load = matches!(fault, FaultSpec::Surge { .. } | FaultSpec::Burst { .. });
+        adds_load && self.has_unlimited_capacity()
     }
 
     /// Returns why the other run cannot have a fault, such as one on a missing node.
     fn refusal_in_other_run(&self, fault: &FaultSpec) -> Option<String> {
-        let other = self.comparison()?.twin.session.scenario();
-        if other.services().is_some() {
+        let other_scenario = self.comparison()?.twin.session.scenario();
+        if other_scenario.services().is_some() {
             return None;
         }
-        let wrong = faults::check(fault, other.nodes).err()?;
-        Some(format!("The other run cannot have this fault: {}.", wrong.message))
+        let problem = faults::check(fault, other_scenario.nodes).err()?;
+        Some(format!("The other run cannot have this fault: {}.", problem.message))
     }
 
     /// Returns whether the nodes have unlimited capacity. A load spike has no effect on such nodes,
@@ -257,18 +332,18 @@ impl Lab {
     /// another running node. Returns `None` if the default target is already such a node, or if
     /// there is none. On a node that is alone in its domain, the fault would look like a single
     /// crash.
-    fn in_shared_domain(&self, domain: Domain) -> Option<Address> {
-        let name = |node: Address| self.scene.places.get(node.index()).map(|at| at.name(domain));
-        let up = || self.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
-        let is_shared = |node: Address| up().filter(|n| name(n.address) == name(node)).count() > 1;
-        if is_shared(self.aimed()?) {
+    fn node_in_shared_domain(&self, domain: Domain) -> Option<Address> {
+        if self.shares_domain(self.aimed()?, domain) {
             return None;
         }
-        up().map(|node| node.address).find(|node| is_shared(*node))
+        self.live_nodes().map(|node| node.address).find(|node| self.shares_domain(*node, domain))
     }
 
-    fn aims_at_node(&self) -> bool {
-        matches!(self.selection(), Selection::Link(from, to) if from.is_node() && to.is_node())
+    /// Returns whether the failure domain of `node` has more than one running node.
+    fn shares_domain(&self, node: Address, domain: Domain) -> bool {
+        let domain_of =
+            |node: Address| self.scene.places.get(node.index()).map(|place| place.name(domain));
+        self.live_nodes().filter(|member| domain_of(member.address) == domain_of(node)).count() > 1
     }
 }
 

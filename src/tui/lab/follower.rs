@@ -1,4 +1,5 @@
-//! Plays the shots of `lab::following` one after another, and gives each sentence time to be read.
+//! Plays the shots of `narration::shots` one after another, and gives each sentence time to be
+//! read.
 //!
 //! All real times are in microseconds.
 //!
@@ -14,7 +15,6 @@ use crate::narration::shots::{
 };
 use crate::oracles::Subject;
 use crate::sim::{Address, Instant, Span};
-
 use crate::tui::overview::focus::{Focus, Stage};
 use crate::tui::overview::headline::{Headline, topic};
 use crate::tui::overview::summary::RunSummary;
@@ -27,11 +27,13 @@ const WORD_US: u64 = 600_000;
 /// The least time for which a shot's last picture stays.
 const RESULT_US: u64 = 1_000_000;
 /// The least and the most time that a shot is planned to take.
-const SHOT_US: (u64, u64) = (2_500_000, 9_000_000);
+const SHOT_MIN_US: u64 = 2_500_000;
+const SHOT_MAX_US: u64 = 9_000_000;
 /// The longest wait for the forecast, after which the shot is chosen from what is known.
 const FORECAST_US: u64 = 700_000;
 /// The most steps by which the forecast is ahead, besides some for each node.
-const STEPS_AHEAD: (u64, u64) = (8_000, 100);
+const STEPS_AHEAD: u64 = 8_000;
+const STEPS_AHEAD_PER_NODE: u64 = 100;
 /// How far it looks in a healthy run, under a fault, and in a protocol that acts over seconds.
 const HEALTHY_HOPS: u64 = 50;
 const FAULTY_HORIZON: Span = Span::millis(2_500);
@@ -51,8 +53,15 @@ pub(super) struct Follower {
     /// The time since the shot ended, and for which the next has been waiting for the forecast.
     ended_us: u64,
     forecast_us: u64,
-    /// The clock, and the numbers of steps and commands, at which playback left the run.
-    left_at: (Instant, u64, usize),
+    /// Where playback left the run.
+    left_at: RunPosition,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct RunPosition {
+    clock: Instant,
+    steps: u64,
+    commands: usize,
 }
 
 /// What the user is waiting for, if anything.
@@ -65,70 +74,98 @@ pub(super) struct Limits {
 }
 
 impl Follower {
+    /// Returns the shot on the screen, unless a fault or a repair has outdated it.
+    fn current_shot(&self) -> Option<&Shot> {
+        if self.is_outdated { None } else { self.focus.shot.as_ref() }
+    }
+
+    fn is_sentence_read(&self) -> bool {
+        self.sentence_us >= READING_US
+    }
+
     /// Returns whether the shot on the screen is over, and its result has been read.
     fn is_finished(&self, now: Instant) -> bool {
         let Some(shot) = &self.focus.shot else {
             return true;
         };
-        let is_seen = self.ended_us >= RESULT_US || shot.reports.is_empty() || self.is_outdated;
-        now >= shot.ends
-            && is_seen
-            && self.focus.told == shot.reports.len()
-            && self.sentence_us >= READING_US
+        let is_result_seen =
+            self.ended_us >= RESULT_US || shot.reports.is_empty() || self.is_outdated;
+        let is_all_reported = self.focus.told == shot.reports.len();
+        now >= shot.ends && is_result_seen && is_all_reported && self.is_sentence_read()
     }
 
     /// Moves on to the next shot or the next report, if its time has come.
     fn narrate(&mut self, now: Instant, real_us: u64) {
         self.sentence_us += real_us;
-        let has_ended = self.focus.shot.as_ref().is_some_and(|it| now >= it.ends);
+        let has_ended = self.focus.shot.as_ref().is_some_and(|shot| now >= shot.ends);
         self.ended_us = if has_ended { self.ended_us + real_us } else { 0 };
-        if let Some(shot) = self.next.take_if(|it| it.begins <= now) {
-            let headline = self.focus.headline.take();
-            let named = self.focus.named.take();
-            let told =
-                shot.reports.iter().take(1).filter(|it| Some(*it) == self.focus.report()).count();
-            self.focus = Focus { shot: Some(shot), headline, named, told, ..Focus::default() };
-            (self.sentence_us, self.is_outdated) = (0, false);
+
+        if let Some(next) = self.next.take_if(|next| next.begins <= now) {
+            self.begin_shot(next);
         }
-        let reports = self.focus.shot.iter().flat_map(|it| &it.reports);
-        let due = reports.filter(|it| it.at <= now).count();
-        if due > self.focus.told && self.sentence_us >= READING_US {
-            (self.focus.told, self.sentence_us) = (due, 0);
+
+        let Some(shot) = &self.focus.shot else { return };
+        let due_reports = shot.reports.iter().filter(|report| report.at <= now).count();
+        if due_reports > self.focus.told && self.is_sentence_read() {
+            self.focus.told = due_reports;
             self.focus.is_withdrawn = false;
+            self.sentence_us = 0;
         }
+    }
+
+    /// Puts a shot on the screen. The headline stays, and its report is not told a second time.
+    fn begin_shot(&mut self, shot: Shot) {
+        let repeats_report =
+            shot.reports.first().is_some_and(|first| Some(first) == self.focus.report());
+        self.focus = Focus {
+            shot: Some(shot),
+            headline: self.focus.headline.take(),
+            named: self.focus.named.take(),
+            told: usize::from(repeats_report),
+            ..Focus::default()
+        };
+        self.sentence_us = 0;
+        self.is_outdated = false;
+    }
+
+    /// Returns whether the shot will reach its result before a new sentence could be read.
+    fn is_result_near(&self, now: Instant) -> bool {
+        let Some(shot) = &self.focus.shot else { return false };
+        let has_result = !shot.reports.is_empty() && !self.focus.is_hurrying;
+        has_result && now < shot.ends && shot.timing.advance(now, READING_US) >= shot.ends
     }
 }
 
 impl Lab {
     /// Returns whether the screen follows one topic. Lessons, talks and the other views show all.
     pub(in crate::tui) fn follows_topic(&self) -> bool {
-        let is_led = !self.sets_own_pace() || self.pace.is_timed();
+        let is_guided = !self.sets_own_pace() || self.pace.is_timed();
         let is_cluster = self.session.scenario().services().is_none();
-        !is_led && is_cluster && self.shows_only_overview() && !self.is_stopped()
+        !is_guided && is_cluster && self.shows_only_overview() && !self.is_stopped()
     }
 
     /// Summarises the run as the overview shows it.
     pub(crate) fn summary<'a>(&'a self, run: &'a RunView<'a>) -> RunSummary<'a> {
-        let event = if self.running { None } else { self.event };
-        let mut summary = if self.follows_topic() {
-            RunSummary {
-                narration: self.pacing.narrator.narration.as_ref(),
-                ..RunSummary::focused(run, &self.pacing.follower.focus, event, self.running)
-            }
-        } else {
-            RunSummary::read(run)
-        };
-        summary.subject = self.subject_of(&summary.assessment, summary.topic);
-        if self.follows_topic() {
-            // Skipping to a task's result leaves no shot, but its headline is still about that update.
-            if self.has_reached_goal()
-                && let Some(last) = summary.subject.steps().last()
-                && let topic @ Topic::Update { .. } = last.topic
-            {
-                summary.show_without_shot(topic);
-            }
-            summary.cite(self.citations(&summary.subject, event));
+        if !self.follows_topic() {
+            let mut summary = RunSummary::read(run);
+            summary.subject = self.subject_of(&summary.assessment, summary.topic);
+            return summary;
         }
+
+        let selected_event = if self.running { None } else { self.event };
+        let focus = &self.pacing.follower.focus;
+        let mut summary = RunSummary::focused(run, focus, selected_event, self.running);
+        summary.narration = self.pacing.narrator.narration.as_ref();
+        summary.subject = self.subject_of(&summary.assessment, summary.topic);
+
+        // Skipping to a task's result leaves no shot, but its headline is still about that update.
+        if self.has_reached_goal()
+            && let Some(last_step) = summary.subject.steps().last()
+            && matches!(last_step.topic, Topic::Update { .. })
+        {
+            summary.show_without_shot(last_step.topic);
+        }
+        summary.cite(self.citations(&summary.subject, selected_event));
         summary
     }
 
@@ -140,117 +177,139 @@ impl Lab {
         read(self.summary(&run))
     }
 
-    fn place(&self) -> (Instant, u64, usize) {
-        (self.session.clock(), self.session.position().moves, self.session.commands().len())
+    fn run_position(&self) -> RunPosition {
+        RunPosition {
+            clock: self.session.clock(),
+            steps: self.session.position().moves,
+            commands: self.session.commands().len(),
+        }
     }
 
     /// Drops the plans if anything but playback has changed the run.
     pub(super) fn check_plans(&mut self) {
-        let (here, left_at) = (self.place(), self.pacing.follower.left_at);
-        if here.0 == left_at.0 && here.2 != left_at.2 {
+        let position = self.run_position();
+        let left_at = self.pacing.follower.left_at;
+        let has_user_acted =
+            position.clock == left_at.clock && position.commands != left_at.commands;
+        if has_user_acted {
             // The user's own action is shown at once.
-            (self.pacing.follower.forecast, self.pacing.follower.focus.headline) = (None, None);
-            self.pacing.follower.sentence_us = READING_US;
+            let follower = &mut self.pacing.follower;
+            follower.forecast = None;
+            follower.focus.headline = None;
+            follower.sentence_us = READING_US;
             self.interrupt_shot();
-        } else if here != left_at || !self.follows_topic() {
+        } else if position != left_at || !self.follows_topic() {
             self.pacing.follower = Follower::default();
-            self.pacing.narrator.jump_to(here.0);
+            self.pacing.narrator.jump_to(position.clock);
         }
-        self.pacing.follower.left_at = here;
+        self.pacing.follower.left_at = position;
     }
 
     /// Ends the shot, because a fault, a repair or a request has changed what is coming.
     pub(super) fn interrupt_shot(&mut self) {
-        let focus = &mut self.pacing.follower.focus;
-        focus.shot.take_if(|_| focus.is_hurrying);
-        if let Some(shot) = &mut focus.shot {
+        let follower = &mut self.pacing.follower;
+        if follower.focus.is_hurrying {
+            follower.focus.shot = None;
+        } else if let Some(shot) = &mut follower.focus.shot {
             shot.cut(self.session.clock(), self.session.next_record());
-            shot.reports.truncate(focus.told);
+            shot.reports.truncate(follower.focus.told);
         }
-        focus.is_hurrying = false;
-        (
-            self.pacing.follower.next,
-            self.pacing.follower.is_outdated,
-            self.pacing.follower.forecast_us,
-        ) = (None, true, 0);
+        follower.focus.is_hurrying = false;
+        follower.next = None;
+        follower.is_outdated = true;
+        follower.forecast_us = 0;
     }
 
     /// Refreshes the run after a tick of playback, and then what the headline says.
     pub(super) fn refresh_played(&mut self, real_us: u64) {
-        self.pacing.follower.left_at = self.place();
+        self.pacing.follower.left_at = self.run_position();
         self.refresh();
         if !self.follows_topic() {
             return;
         }
+
         self.pacing.follower.narrate(self.scene.now, real_us);
         self.keep_diagram();
         self.withdraw_report();
-        if self.pacing.narrator.advance(self.scene.now, real_us) {
+
+        let has_new_sentence = self.pacing.narrator.advance(self.scene.now, real_us);
+        if has_new_sentence {
             self.pacing.follower.focus.headline = None;
         }
-        let stage = self.pacing.narrator.narration.as_ref().map(|it| it.stage);
-        if stage == Some(Stage::Verdict) {
+        if self.pacing.narrator.stage() == Some(Stage::Verdict) {
             // The topic's sentence is hidden, so its time has not begun.
             self.pacing.follower.sentence_us = 0;
         }
+
         self.pacing.follower.headline_us += real_us;
-        let has_sentence =
-            self.pacing.follower.focus.headline.as_ref().is_some_and(|it| !it.says[0].is_empty());
-        // A sentence that came just before a shot's result would have to stay beside it, out of date.
-        let (now, shot) = (self.scene.now, self.pacing.follower.focus.shot.as_ref());
-        let is_result_near = shot
-            .filter(|it| !it.reports.is_empty() && !self.pacing.follower.focus.is_hurrying)
-            .is_some_and(|it| now < it.ends && it.timing.advance(now, READING_US) >= it.ends);
-        let shown_us = self.pacing.follower.headline_us;
-        let is_due = match stage {
+        if self.may_replace_headline() {
+            self.update_headline();
+        }
+    }
+
+    /// Returns whether the headline has no sentence, or has been on the screen for long enough.
+    fn may_replace_headline(&self) -> bool {
+        let follower = &self.pacing.follower;
+        let headline = follower.focus.headline.as_ref();
+        if headline.is_none_or(|headline| headline.says[0].is_empty()) {
+            return true;
+        }
+        match self.pacing.narrator.stage() {
             // The first event would cut a second sentence about the fault short.
             Some(Stage::Events(0)) if !self.pace.is_by_hand() => false,
             // The narrator itself gives an event's sentence time to be read.
-            Some(Stage::Events(1..)) => shown_us >= WORD_US,
-            _ => shown_us >= READING_US && !is_result_near,
-        };
-        if !has_sentence || is_due {
-            let (headline, named) = self
-                .with_summary(|summary| (Some(Headline::read(&summary)), summary.subject.finding));
-            self.pacing.follower.focus.named = named;
-            if headline != self.pacing.follower.focus.headline {
-                (self.pacing.follower.focus.headline, self.pacing.follower.headline_us) =
-                    (headline, 0);
-            }
+            Some(Stage::Events(1..)) => follower.headline_us >= WORD_US,
+            // A sentence that came just before a shot's result would have to stay beside it, out of
+            // date.
+            _ => follower.headline_us >= READING_US && !follower.is_result_near(self.scene.now),
+        }
+    }
+
+    fn update_headline(&mut self) {
+        let (headline, finding) =
+            self.with_summary(|summary| (Headline::read(&summary), summary.subject.finding));
+        let follower = &mut self.pacing.follower;
+        follower.focus.named = finding;
+        if follower.focus.headline.as_ref() != Some(&headline) {
+            follower.focus.headline = Some(headline);
+            follower.headline_us = 0;
         }
     }
 
     /// Lets the clock hurry on. A request or instance that the nodes leave behind is dropped,
     /// because its result would contradict their cards.
     pub(super) fn leave_shots(&mut self) {
-        if let Some(topic) = self.pacing.follower.focus.shot.as_ref().map(Shot::topic)
+        let follower = &mut self.pacing.follower;
+        if let Some(topic) = follower.focus.shot.as_ref().map(Shot::topic)
             && topic.is_passing()
-            && self.pacing.follower.sentence_us >= READING_US
-            && self.session.diagram(&self.scene, None).and_then(|it| it.topic) != Some(topic)
+            && follower.is_sentence_read()
         {
-            self.pacing.follower.focus.shot = None;
+            let live_topic =
+                self.session.diagram(&self.scene, None).and_then(|diagram| diagram.topic);
+            if live_topic != Some(topic) {
+                follower.focus.shot = None;
+            }
         }
-        (self.pacing.follower.next, self.pacing.follower.focus.is_hurrying) = (None, true);
+        follower.next = None;
+        follower.focus.is_hurrying = true;
     }
 
     /// Drops the news of a leader once it has been read, if the leader is deposed.
     fn withdraw_report(&mut self) {
         let follower = &self.pacing.follower;
-        let turn = follower.focus.report().map(|report| report.turn);
-        if matches!(turn, Some(Turn::Leads(..)))
-            && follower.sentence_us >= READING_US
-            && !follower.focus.is_withdrawn
-        {
-            self.pacing.follower.focus.is_withdrawn =
-                self.with_summary(|summary| topic::is_deposed(&summary));
+        let Some(report) = follower.focus.report() else { return };
+        let is_about_leader = matches!(report.turn, Turn::Leads(..));
+        if is_about_leader && follower.is_sentence_read() && !follower.focus.is_withdrawn {
+            let is_deposed = self.with_summary(|summary| topic::is_deposed(&summary));
+            self.pacing.follower.focus.is_withdrawn = is_deposed;
         }
     }
 
     /// Keeps the diagram of a request or instance, which the nodes may forget at any time.
     fn keep_diagram(&mut self) {
         let focus = &mut self.pacing.follower.focus;
-        let shot = focus.shot.as_ref().filter(|it| it.topic().is_passing());
-        if let Some(shot) = shot
+        if let Some(shot) = &focus.shot
+            && shot.topic().is_passing()
             && let Some(diagram) = self.session.diagram_of(&self.scene, None, &shot.followed)
             && diagram.topic == Some(shot.topic())
         {
@@ -265,10 +324,13 @@ impl Lab {
         limits: Limits,
         out_of_time: &mut dyn FnMut() -> bool,
     ) -> Option<Instant> {
-        let (now, is_known) = (self.session.clock(), self.look_ahead(out_of_time));
-        if self.pacing.follower.next.is_none() && self.pacing.follower.is_finished(now) {
-            self.pacing.follower.forecast_us += real_us;
-            if is_known || self.pacing.follower.forecast_us >= FORECAST_US {
+        let is_forecast_ready = self.extend_forecast(out_of_time);
+
+        let follower = &mut self.pacing.follower;
+        let needs_shot = follower.next.is_none() && follower.is_finished(self.session.clock());
+        if needs_shot {
+            follower.forecast_us += real_us;
+            if is_forecast_ready || follower.forecast_us >= FORECAST_US {
                 self.pacing.follower.next = Some(self.plan_shot(limits)?);
                 self.pacing.follower.forecast_us = 0;
             }
@@ -278,38 +340,50 @@ impl Lab {
 
     /// Plays a shot that was planned elsewhere, or stays with the last one. Returns the time reached.
     pub(super) fn play_shot(&mut self, shot: Option<Shot>, real_us: u64) -> Instant {
-        let shown =
-            self.pacing.follower.focus.shot.as_ref().filter(|_| !self.pacing.follower.is_outdated);
-        self.pacing.follower.next =
-            shot.filter(|it| shown.is_none_or(|shown| shown.ends != it.ends));
-        self.pacing.follower.focus.is_hurrying = false;
+        let follower = &mut self.pacing.follower;
+        let current_end = follower.current_shot().map(|current| current.ends);
+        let is_on_screen = shot.as_ref().is_some_and(|shot| Some(shot.ends) == current_end);
+        follower.next = if is_on_screen { None } else { shot };
+        follower.focus.is_hurrying = false;
         self.pace_shots(real_us)
     }
 
+    /// Sets the speed for the shots, and returns the time to which this tick plays.
     fn pace_shots(&mut self, real_us: u64) -> Instant {
-        let (follower, hop, now) =
-            (&self.pacing.follower, self.session.hop(), self.session.clock());
-        let shown = follower.focus.shot.as_ref().filter(|_| !follower.is_outdated);
+        let slowdown = if self.session.facts().acts_over_seconds {
+            2 * SPREAD_SLOWDOWN
+        } else {
+            (HOP_US / self.session.hop().0).max(1)
+        };
+        let recommended =
+            self.slow_motion_reason().map_or(RecommendedSpeed::Steady, RecommendedSpeed::Slow);
+        self.pace.slow_down(slowdown, recommended);
 
-        let reason = shown
-            .filter(|_| follower.next.is_none() && !follower.focus.is_hurrying)
-            .and_then(|it| self.reason(it));
-        let tempo = reason.map_or(RecommendedSpeed::Steady, RecommendedSpeed::Slow);
-        let is_slow = self.session.facts().acts_over_seconds;
-        let slowdown = if is_slow { 2 * SPREAD_SLOWDOWN } else { (HOP_US / hop.0).max(1) };
-        self.pace.slow_down(slowdown, tempo);
-        match follower.next.as_ref().or(shown).filter(|it| now < it.ends) {
-            Some(shot) => shot.timing.advance(now, real_us),
-            None => now + Span(real_us.div_ceil(slowdown)),
+        let now = self.session.clock();
+        let follower = &self.pacing.follower;
+        match follower.next.as_ref().or(follower.current_shot()) {
+            Some(shot) if now < shot.ends => shot.timing.advance(now, real_us),
+            _ => now + Span(real_us.div_ceil(slowdown)),
         }
     }
 
-    /// Returns the deciding event for which a shot is slowed at this moment.
-    fn reason(&self, shot: &Shot) -> Option<&'static str> {
-        let has_expired = shot.timeouts.first().is_none_or(|it| it.expires <= self.scene.now);
+    /// Returns the deciding event for which the current shot is slowed at this moment.
+    fn slow_motion_reason(&self) -> Option<&'static str> {
+        let follower = &self.pacing.follower;
+        let shot = follower.current_shot()?;
+        let facts = self.session.facts();
+        let is_leaving_shot = follower.next.is_some() || follower.focus.is_hurrying;
+        let awaits_timeout =
+            shot.timeouts.first().is_some_and(|timeout| timeout.expires > self.scene.now);
+        if is_leaving_shot || awaits_timeout || facts.acts_over_seconds {
+            return None;
+        }
+
+        if shot.topic() == Topic::Election {
+            let [election_name, _] = facts.topic_words;
+            return Some(election_name);
+        }
         match shot.interest {
-            _ if !has_expired || self.session.facts().acts_over_seconds => None,
-            _ if shot.topic() == Topic::Election => Some(self.session.facts().topic_words[0]),
             Interest::Timeout => Some("a timeout"),
             Interest::Equivocation => Some("equivocation"),
             Interest::Violation => Some("a violation"),
@@ -318,76 +392,116 @@ impl Lab {
     }
 
     /// Works on the forecast. Returns whether it reaches far enough.
-    fn look_ahead(&mut self, out_of_time: &mut dyn FnMut() -> bool) -> bool {
-        let (now, healthy) = (self.session.clock(), Span(self.session.hop().0 * HEALTHY_HOPS));
-        let is_slow = self.session.facts().acts_over_seconds;
-        let horizon = match (is_slow, self.faults.is_empty()) {
-            (true, _) => SLOW_HORIZON,
-            (false, true) => healthy,
-            (false, false) => FAULTY_HORIZON.max(healthy),
-        };
-        let steps = self.session.position().moves
-            + STEPS_AHEAD.0
-            + STEPS_AHEAD.1 * self.scene.nodes.len() as u64;
-        self.pacing.follower.forecast.take_if(|it| it.end() < now);
-        let forecast =
-            self.pacing.follower.forecast.get_or_insert_with(|| Forecast::of(&self.session));
-        loop {
-            if forecast.end() >= now + horizon || forecast.steps() >= steps {
-                return true;
-            }
-            forecast.extend(now + horizon);
+    fn extend_forecast(&mut self, out_of_time: &mut dyn FnMut() -> bool) -> bool {
+        let now = self.session.clock();
+        let horizon = now + self.forecast_period();
+        let steps_ahead = STEPS_AHEAD + STEPS_AHEAD_PER_NODE * self.scene.nodes.len() as u64;
+        let steps_max = self.session.position().moves + steps_ahead;
+
+        let follower = &mut self.pacing.follower;
+        if follower.forecast.as_ref().is_some_and(|forecast| forecast.end() < now) {
+            follower.forecast = None;
+        }
+        let forecast = follower.forecast.get_or_insert_with(|| Forecast::of(&self.session));
+
+        while forecast.end() < horizon && forecast.steps() < steps_max {
+            forecast.extend(horizon);
             if out_of_time() {
-                return forecast.end() >= now + horizon;
+                return forecast.end() >= horizon;
             }
         }
+        true
     }
 
+    /// Returns how far the forecast has to look ahead.
+    fn forecast_period(&self) -> Span {
+        if self.session.facts().acts_over_seconds {
+            return SLOW_HORIZON;
+        }
+        let healthy_period = Span(self.session.hop().0 * HEALTHY_HOPS);
+        if self.faults.is_empty() { healthy_period } else { FAULTY_HORIZON.max(healthy_period) }
+    }
+
+    /// Plans the next shot. Returns `None` if there is none, or it is not worth the user's wait.
     fn plan_shot(&mut self, limits: Limits) -> Option<Shot> {
-        let (now, is_outdated) = (self.session.clock(), self.pacing.follower.is_outdated);
-        let real_us =
-            limits.left_us.map_or(SHOT_US.1, |it| it.saturating_sub(READING_US).min(SHOT_US.1));
+        let now = self.session.clock();
         self.pacing.follower.forecast.as_mut()?.forget_before(now);
-        let is_involved = |stage: FaultStatus| stage != FaultStatus::Healed || is_outdated;
-        let faults = self.faults.iter().rev().filter(|it| is_involved(it.1));
-        let involved: Vec<Address> =
-            faults.filter_map(|it| self.session.targets_of(it.0.id)).flatten().copied().collect();
-        let hit = involved.first().copied();
-        let own = self.session.diagram(&self.scene, hit).and_then(|it| it.topic);
-        // The headline is about a member that is wrongly dead, so a new fault does not displace it.
-        let is_current_unsafe = self.session.active_findings().iter().any(|it| {
-            matches!((it.subject, own), (Subject::Node(Address::Node(node)), Some(Topic::Member(shown))) if node == shown)
-                && it.is_safety()
-        });
-        let current = match (own, hit) {
-            (Some(Topic::Member(_)), Some(Address::Node(node)))
-                if is_outdated && !is_current_unsafe =>
-            {
-                Some(Topic::Member(node))
-            }
-            (own, _) => own,
-        };
-        let previous = self.pacing.follower.focus.shot.as_ref().filter(|_| !is_outdated);
-        let before = limits.before.unwrap_or(Instant(u64::MAX));
-        let is_first = previous.is_none() && !self.pacing.follower.focus.is_hurrying;
+        let follower = &self.pacing.follower;
+
+        let involved = self.involved_nodes();
+        let newest_target = involved.first().copied();
+        let mut topic =
+            self.session.diagram(&self.scene, newest_target).and_then(|diagram| diagram.topic);
+        let is_topic_unsafe = topic.is_some_and(|topic| self.is_member_unsafe(topic));
+        // A new fault moves the topic to its node, unless the headline is about a member that is
+        // wrongly dead.
+        if follower.is_outdated
+            && !is_topic_unsafe
+            && matches!(topic, Some(Topic::Member(_)))
+            && let Some(Address::Node(node)) = newest_target
+        {
+            topic = Some(Topic::Member(node));
+        }
+
+        let previous = follower.current_shot();
         let brief = Brief {
-            is_first,
+            is_first: previous.is_none() && !follower.focus.is_hurrying,
             now,
-            before,
+            before: limits.before.unwrap_or(Instant(u64::MAX)),
             involved: &involved,
             previous,
-            current,
-            is_current_unsafe,
-            real_us,
+            current: topic,
+            is_current_unsafe: is_topic_unsafe,
+            real_us: match limits.left_us {
+                Some(left_us) => left_us.saturating_sub(READING_US).min(SHOT_MAX_US),
+                None => SHOT_MAX_US,
+            },
         };
-        let shot = self.pacing.follower.forecast.as_ref()?.plan(&brief)?;
-        // After the deciding event, only a still more telling one holds up the verdict.
-        let seen = previous.map(|it| it.interest).filter(|it| *it >= Interest::Timeout);
-        let is_telling =
-            seen.is_none_or(|seen| shot.interest >= Interest::Election && shot.interest != seen);
+        let shot = follower.forecast.as_ref()?.plan(&brief)?;
+
+        let is_user_waiting = limits.left_us.is_some();
+        if is_user_waiting && !is_worth_the_wait(&shot, &brief) {
+            return None;
+        }
+        Some(shot)
+    }
+
+    /// Lists the targets of the unhealed faults, newest first. Just after a fault or a repair,
+    /// healed faults count too.
+    fn involved_nodes(&self) -> Vec<Address> {
+        let mut nodes = Vec::new();
+        for (fault, status) in self.faults.iter().rev() {
+            let is_involved = *status != FaultStatus::Healed || self.pacing.follower.is_outdated;
+            if is_involved && let Some(targets) = self.session.targets_of(fault.id) {
+                nodes.extend_from_slice(targets);
+            }
+        }
+        nodes
+    }
+
+    /// Returns whether `topic` is a member that a safety violation is about.
+    fn is_member_unsafe(&self, topic: Topic) -> bool {
+        let Topic::Member(node) = topic else { return false };
+        let member = Subject::Node(Address::Node(node));
+        let findings = self.session.active_findings();
+        findings.iter().any(|finding| finding.subject == member && finding.is_safety())
+    }
+}
+
+/// Returns whether a shot may delay what the user is waiting for.
+fn is_worth_the_wait(shot: &Shot, brief: &Brief<'_>) -> bool {
+    if brief.real_us < SHOT_MIN_US {
+        return false;
+    }
+    let Some(previous) = brief.previous else { return true };
+
+    let is_routine = shot.interest < Interest::Election;
+    let has_shown_deciding_event = previous.interest >= Interest::Timeout;
+    if has_shown_deciding_event {
+        // Now only an important event of another kind holds up the verdict.
+        !is_routine && shot.interest != previous.interest
+    } else {
         // A routine shot is not worth squeezing into the time that is left.
-        let is_wanted = previous.is_none() || shot.interest >= Interest::Election;
-        let has_time = real_us >= SHOT_US.0 && (is_wanted || !shot.timing.is_squeezed);
-        (limits.left_us.is_none() || is_telling && has_time).then_some(shot)
+        !(is_routine && shot.timing.is_squeezed)
     }
 }

@@ -5,10 +5,11 @@
 //! public API and cannot be made private, so Clippy's `disallowed_fields` lint enforces this rule.
 
 use super::Lab;
+use super::waiting::Wait;
 use crate::english;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::assessment::FaultEffect;
-use crate::lab::{Fault, FaultStatus, Kind, Origin, RunCommand, Seek, Session};
+use crate::lab::{Fault, Kind, Origin, RunCommand, Seek};
 use crate::sim::{Address, CrashDurability, EventId, FaultId, Instant, ProcessState, Span};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_glyphs;
@@ -36,71 +37,96 @@ impl Lab {
     /// created one.
     pub(in crate::tui) fn apply(&mut self, command: RunCommand) -> Option<String> {
         self.take_over_from_talk(&command);
-        let is_free = self.user_controls_time() && self.incident.shown().is_none();
-        if self.is_stopped() || command.sentence().is_some() {
-            self.mark_action();
-        } else if is_free && matches!(command, RunCommand::Inject { .. }) {
-            self.pacing.last_injection = Some(self.session.clock());
-        }
-        let from = self.session.next_record();
-        let in_past = self.session.in_past();
-        let saved = in_past.then(|| self.saved_commands());
-        // The other run has this branch's later commands in its schedule, and its own leader may be
-        // in another failure domain.
-        let last = self.session.commands().last();
-        let outdates_other = last.is_some_and(|(at, _)| *at > self.session.clock())
-            || matches!(command, RunCommand::Inject { fault: FaultSpec::Correlated { .. }, .. });
-        if let Some(other) = self.other.as_deref_mut() {
-            other.apply(&self.session, command.clone());
-        }
+        self.note_command(&command);
+
+        // Read the state of the run before the command changes it.
+        let first_new_record = self.session.next_record();
+        let starts_branch = self.session.in_past();
+        let saved_commands = if starts_branch { self.saved_commands() } else { Vec::new() };
+        let outdates_comparison = self.outdates_comparison(&command);
         let is_preparation = matches!(command, RunCommand::Set { .. }) && self.faults.is_empty();
-        match &mut self.guide {
-            Some(lesson) => self.running = lesson.apply(&mut self.session, command),
-            None => {
-                self.session.apply(command);
-            }
+
+        if let Some(comparison) = self.other.as_deref_mut() {
+            comparison.apply(&self.session, command.clone());
         }
-        if outdates_other {
+        if let Some(exercise) = self.guide.as_deref_mut() {
+            self.running = exercise.apply(&mut self.session, command);
+        } else {
+            self.session.apply(command);
+        }
+        if outdates_comparison {
             self.restart_comparison();
         }
         if !is_preparation {
             self.play_command();
         }
-        if let Some(saved) = saved {
-            self.keep_only_shared(&saved);
-            // A command issued after rewinding starts a new branch of the run. Resume logging from
-            // this point, and discard the explanations of later events, which belong to the old
-            // branch.
-            self.first_unlogged = from;
-            self.inquiry = None;
-            self.chains.retain(|chain| chain.finding.event < from);
+
+        // A command issued after rewinding starts a new branch of the run.
+        if !starts_branch {
+            return None;
         }
-        (in_past && !self.is_in_talk() && self.incident.shown().is_none())
-            .then(|| self.session.branch().to_owned())
+        self.keep_only_shared(&saved_commands);
+        self.forget_old_branch(first_new_record);
+        let announces_branch = !self.is_in_talk() && self.incident.shown().is_none();
+        announces_branch.then(|| self.session.branch().to_owned())
+    }
+
+    /// Notes a command as an action of manual mode, or as the user's latest injection.
+    fn note_command(&mut self, command: &RunCommand) {
+        let is_plain_lab = self.user_controls_time() && self.incident.shown().is_none();
+        if self.is_stopped() || command.sentence().is_some() {
+            self.mark_action();
+        } else if is_plain_lab && matches!(command, RunCommand::Inject { .. }) {
+            self.pacing.last_injection = Some(self.session.clock());
+        }
+    }
+
+    /// Returns whether the comparison run has to start again after `command`.
+    fn outdates_comparison(&self, command: &RunCommand) -> bool {
+        // The other run has this branch's later commands in its schedule.
+        let has_later_commands =
+            self.session.commands().last().is_some_and(|(at, _)| *at > self.session.clock());
+        // Its own leader may be in another failure domain.
+        let is_correlated =
+            matches!(command, RunCommand::Inject { fault: FaultSpec::Correlated { .. }, .. });
+        has_later_commands || is_correlated
+    }
+
+    /// Resumes logging from the start of a new branch, and discards the explanations of later
+    /// events, which belong to the old branch.
+    fn forget_old_branch(&mut self, first_new_record: EventId) {
+        self.first_unlogged = first_new_record;
+        self.inquiry = None;
+        self.chains.retain(|chain| chain.finding.event < first_new_record);
     }
 
     /// Lists the faults that [`Lab::heal`] would heal.
     pub(crate) fn selected_faults(&self) -> Vec<FaultId> {
-        let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
-        let active: Vec<&Fault> = active.map(|(fault, _)| fault).collect();
         let selection =
             if self.has_own_selection() { self.selection() } else { Selection::Nothing };
         match selection {
-            Selection::Member(node_address) => {
-                let holds = |fault: &&&Fault| self.is_fault_on(fault, node_address);
-                active.iter().filter(holds).map(|fault| fault.id).collect()
-            }
+            Selection::Member(node) => self.faults_on_node(node),
             Selection::Link(from, to) => {
-                let links = self.scene.links.iter();
-                let mine = links.filter(|link| (link.from, link.to) == (from, to));
-                let own: Vec<FaultId> = mine.map(|link| link.fault).collect();
+                let link_faults = self.faults_on_link(from, to);
                 // If the selected link has no faults, heal the faults of its sending node instead.
                 // Most faults that a user injects with a link selected are applied to that node.
-                let senders = active.iter().filter(|fault| self.is_fault_on(fault, from));
-                if own.is_empty() { senders.map(|fault| fault.id).collect() } else { own }
+                if link_faults.is_empty() { self.faults_on_node(from) } else { link_faults }
             }
-            _ => active.last().map(|fault| fault.id).into_iter().collect(),
+            Selection::Nothing | Selection::Record(_) => match self.unhealed_faults().next_back() {
+                Some(latest) => vec![latest.id],
+                None => Vec::new(),
+            },
         }
+    }
+
+    fn faults_on_node(&self, node: Address) -> Vec<FaultId> {
+        let faults = self.unhealed_faults().filter(|fault| self.is_fault_on(fault, node));
+        faults.map(|fault| fault.id).collect()
+    }
+
+    fn faults_on_link(&self, from: Address, to: Address) -> Vec<FaultId> {
+        let links = self.scene.links.iter().filter(|link| link.from == from && link.to == to);
+        links.map(|link| link.fault).collect()
     }
 
     /// Heals the faults of the selected node or link, or the latest fault if nothing is selected.
@@ -113,26 +139,32 @@ impl Lab {
         self.heal_faults(&ids)
     }
 
-    fn is_fault_on(&self, fault: &Fault, node_address: Address) -> bool {
-        let scene = &self.scene;
-        let node = scene.nodes.iter().find(|node| node.address == node_address);
-        let touches = |link: &crate::sim::state_views::LinkSnapshot| {
-            link.from == node_address || link.to == node_address
-        };
-        node.is_some_and(|node| node.faults.contains(&fault.id))
-            || scene.links.iter().any(|link| link.fault == fault.id && touches(link))
-            || fault.spec.target() == Some(&Target::Node(node_address))
+    /// Returns whether a fault acts on a node or on one of its links, or has the node as its
+    /// target.
+    fn is_fault_on(&self, fault: &Fault, address: Address) -> bool {
+        let node = self.scene.nodes.iter().find(|node| node.address == address);
+        let mut faulty_links = self.scene.links.iter().filter(|link| link.fault == fault.id);
+
+        let acts_on_node = node.is_some_and(|node| node.faults.contains(&fault.id));
+        let acts_on_link = faulty_links.any(|link| link.from == address || link.to == address);
+        let targets_node = fault.spec.target() == Some(&Target::Node(address));
+        acts_on_node || acts_on_link || targets_node
     }
 
     /// Heals every fault. Returns a message for the user.
     pub fn heal_all(&mut self) -> Option<String> {
         self.mark = None;
-        let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
-        // The harm of an incident's own faults outlives them.
+
+        // The harm of an incident's own faults outlives them, so only the user's are healed.
         let is_incident = self.repairable_incident().is_some();
-        let healed = active.filter(|(fault, _)| !is_incident || fault.origin == Origin::Hand);
-        let ids: Vec<FaultId> = healed.map(|(fault, _)| fault.id).collect();
-        self.heal_faults(&ids).or_else(|| Some(self.all_healed().to_owned()))
+        let ids: Vec<FaultId> = self
+            .unhealed_faults()
+            .filter(|fault| !is_incident || fault.origin == Origin::Hand)
+            .map(|fault| fault.id)
+            .collect();
+
+        let branch_message = self.heal_faults(&ids);
+        branch_message.or_else(|| Some(self.all_healed().to_owned()))
     }
 
     /// Says that the last fault is healed, which does not end an incident.
@@ -150,51 +182,63 @@ impl Lab {
         let FaultSpec::CrashRecovery { node: Target::Node(node), disk, .. } = *fault else {
             return None;
         };
-        let crashes = |lab: &Lab| -> Vec<FaultId> {
-            let active = lab.faults.iter().filter(|(it, status)| {
-                *status != FaultStatus::Healed
-                    && matches!(
-                        it.spec.inner(),
-                        FaultSpec::CrashStop { .. } | FaultSpec::CrashRecovery { .. }
-                    )
-            });
-            active
-                .map(|(it, _)| it.id)
-                .filter(|it| lab.session.targets_of(*it) == Some(&[node]))
-                .collect()
-        };
-        // That crash has already decided the fate of the unsynced writes.
+        // The earlier crash has already decided the fate of the unsynced writes.
         if self.is_in_exercise() || disk == CrashDurability::UnsyncedLost {
             return None;
         }
-        let mut trial = self.session.clone();
-        for crash in crashes(self) {
-            trial.apply(RunCommand::Heal(crash));
-        }
-        if !self.is_down(node) || trial.scene().nodes[node.index()].life == ProcessState::Down {
+        if !self.is_down(node) || self.stays_down_without_crashes(node) {
             return None;
         }
-        let (actions, is_wiped) = (self.manual.history.len(), disk == CrashDurability::Wiped);
-        if is_wiped {
-            let fault =
+
+        let earlier_actions = self.manual.history.len();
+        let wipes_disk = disk == CrashDurability::Wiped;
+        if wipes_disk {
+            let wipe =
                 FaultSpec::CrashRecovery { node: Target::Node(node), disk, down: Span::ZERO };
-            self.apply(RunCommand::Inject { fault, heal_after: None });
+            self.apply(RunCommand::Inject { fault: wipe, heal_after: None });
             self.refresh();
         }
-        self.heal_faults(&crashes(self));
-        self.manual.history.truncate(actions + 1);
-        Some(format!("{node} restarts with {} disk.", if is_wiped { "an empty" } else { "its" }))
+        self.heal_faults(&self.crashes_of(node));
+        // In manual mode, all these commands count as one action.
+        self.manual.history.truncate(earlier_actions + 1);
+
+        let which_disk = if wipes_disk { "an empty" } else { "its" };
+        Some(format!("{node} restarts with {which_disk} disk."))
+    }
+
+    /// Lists the unhealed crash faults whose only target is `node`.
+    fn crashes_of(&self, node: Address) -> Vec<FaultId> {
+        let mut crashes = Vec::new();
+        for fault in self.unhealed_faults() {
+            let is_crash = matches!(
+                fault.spec.inner(),
+                FaultSpec::CrashStop { .. } | FaultSpec::CrashRecovery { .. }
+            );
+            if is_crash && self.session.targets_of(fault.id) == Some(&[node]) {
+                crashes.push(fault.id);
+            }
+        }
+        crashes
+    }
+
+    /// Heals a node's crashes in a copy of the run, and returns whether it is still down there.
+    fn stays_down_without_crashes(&self, node: Address) -> bool {
+        let mut trial = self.session.clone();
+        for crash in self.crashes_of(node) {
+            trial.apply(RunCommand::Heal(crash));
+        }
+        trial.scene().nodes[node.index()].life == ProcessState::Down
     }
 
     /// Says how to restart a node that is kept down by more than its own crash.
     pub(super) fn restart_advice(&self, fault: &FaultSpec) -> Option<String> {
         let FaultSpec::CrashRecovery { node: Target::Node(node), .. } = *fault else { return None };
         let mut causes = Vec::new();
-        for (cause, status) in &self.faults {
+        for cause in self.unhealed_faults() {
             let spec = cause.spec.inner();
-            let crashes = FaultEffect::from_fault(spec) == FaultEffect::NodesDown
+            let takes_nodes_down = FaultEffect::from_fault(spec) == FaultEffect::NodesDown
                 || matches!(spec, FaultSpec::FullDisk { .. });
-            if crashes && *status != FaultStatus::Healed && self.is_fault_on(cause, node) {
+            if takes_nodes_down && self.is_fault_on(cause, node) {
                 causes.push(cause.id);
             }
         }
@@ -205,31 +249,33 @@ impl Lab {
         Some(format!("{node} is down because of {ids}. To restart it, heal {ids} with 0."))
     }
 
+    /// Heals each of the faults. Returns a message if that started a new branch.
     fn heal_faults(&mut self, ids: &[FaultId]) -> Option<String> {
-        let mut branched = None;
+        let mut first_new_branch = None;
         for id in ids {
-            branched = branched.or(self.apply(RunCommand::Heal(*id)));
+            let new_branch = self.apply(RunCommand::Heal(*id));
+            first_new_branch = first_new_branch.or(new_branch);
         }
-        branched.map(|branch| new_branch_message(&branch))
+        first_new_branch.map(|branch| new_branch_message(&branch))
     }
 
     /// Pauses playback and steps forward by one event. Returns `false` if there are no more events.
     pub fn forwards(&mut self) -> bool {
         self.running = false;
-        let went_on = self.session.step();
-        if let Some(lesson) = self.guide.as_deref_mut() {
-            lesson.judge(&self.session);
+        let moved = self.session.step();
+        if let Some(exercise) = self.guide.as_deref_mut() {
+            exercise.judge(&self.session);
         }
         self.select_newest();
-        went_on
+        moved
     }
 
     /// Pauses playback and steps back by one event. Returns `false` at the start of the run.
     pub fn backwards(&mut self) -> bool {
         self.running = false;
-        let went_back = self.session.back();
+        let moved = self.session.back();
         self.select_newest();
-        went_back
+        moved
     }
 
     /// Seeks to a position in the run and pauses there.
@@ -238,7 +284,7 @@ impl Lab {
         // A user who rewinds wants to see the slow motion again.
         self.pacing.last_injection = None;
         let moved = self.session.seek(to);
-        self.pacing.wait = super::Wait::from(self.session.next_record());
+        self.pacing.wait = Wait::starting_at(self.session.next_record());
         self.select_newest();
         moved
     }
@@ -246,30 +292,42 @@ impl Lab {
     /// Advances to the next milestone (an election, fault, error or failure), simulating further if
     /// none is known yet. Returns whether one was found.
     pub fn next_milestone(&mut self) -> bool {
-        let (from, last) = (self.session.position().moves, self.session.frontier().moves);
-        let ahead = |session: &Session| {
-            let mut ahead = session.milestones().rev().take_while(|m| m.moves > from);
-            ahead.any(|m| m.kind() != Kind::Commit)
-        };
-        if ahead(&self.session) {
+        let position = self.session.position().moves;
+        let is_already_simulated = self
+            .session
+            .milestones()
+            .rev()
+            .take_while(|milestone| milestone.moves > position)
+            .any(|milestone| milestone.kind() != Kind::Commit);
+        if is_already_simulated {
             return self.seek(Seek::Next(None));
         }
-        if from < last {
+
+        if position < self.session.frontier().moves {
             self.seek(Seek::End);
         }
         self.running = false;
-        let mut found = false;
-        let planned = event_glyphs::planned(&self.session).is_some();
-        for _ in 0..if planned { SCHEDULED_STEPS_MAX } else { SEARCH_STEPS_MAX } {
-            let before = self.session.next_record();
-            if found || !self.session.step() {
-                break;
-            }
-            let mut new = self.session.milestones().rev().take_while(|m| m.record >= before);
-            found = new.any(|m| m.kind() != Kind::Commit);
-        }
+        let is_found = self.simulate_to_milestone();
         self.select_newest();
-        found
+        is_found
+    }
+
+    /// Steps until a milestone other than a commit. Returns `false` if there is none within reach.
+    fn simulate_to_milestone(&mut self) -> bool {
+        let has_scheduled_fault = event_glyphs::planned(&self.session).is_some();
+        let steps_max = if has_scheduled_fault { SCHEDULED_STEPS_MAX } else { SEARCH_STEPS_MAX };
+        for _ in 0..steps_max {
+            let first_new_record = self.session.next_record();
+            if !self.session.step() {
+                return false;
+            }
+            let newest_first = self.session.milestones().rev();
+            let mut new = newest_first.take_while(|milestone| milestone.record >= first_new_record);
+            if new.any(|milestone| milestone.kind() != Kind::Commit) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Selects the last record before the current position, so that all panes highlight what just
@@ -279,17 +337,20 @@ impl Lab {
         self.scroll = 0;
     }
 
-    /// Switches to the branch of the run's history at index `place`, positioned at its latest
-    /// simulated event. Returns the branch's name.
-    pub fn go_over(&mut self, place: usize) -> &str {
+    /// Switches to the branch of the run's history at `index`, positioned at its latest simulated
+    /// event. Returns the branch's name.
+    pub fn go_over(&mut self, index: usize) -> &str {
         self.running = false;
-        let saved = self.saved_commands();
-        self.session.switch_branch(place);
-        self.keep_only_shared(&saved);
+        let saved_commands = self.saved_commands();
+        self.session.switch_branch(index);
+        self.keep_only_shared(&saved_commands);
         self.restart_comparison();
+
+        // The selected event and the explanations belong to the previous branch.
         self.event = None;
         self.chains.clear();
-        (self.inquiry, self.helps) = (None, None);
+        self.cancel_analysis();
+
         self.mark_all_logged();
         self.refresh();
         self.session.branch()
@@ -320,23 +381,23 @@ impl Lab {
     /// start of the talk's current step, and not at all if the speaker has selected an event to
     /// inject at.
     fn take_over_from_talk(&mut self, command: &RunCommand) {
-        let Some(cue) = &mut self.cue else { return };
-        cue.until = None;
-        let from = cue.from;
+        let Some(bounds) = &mut self.cue else { return };
+        bounds.until = None;
+        let step_start = bounds.from;
+
         if self.event.is_some() || !matches!(command, RunCommand::Inject { .. }) {
             return;
         }
-        let at = last_election_or_input(&self.session).max(from);
-        if at < self.session.clock() {
-            self.session.seek(Seek::Time(at));
+        let rewind_to = self.last_election_or_input().max(step_start);
+        if rewind_to < self.session.clock() {
+            self.session.seek(Seek::Time(rewind_to));
         }
     }
-}
 
-/// Returns the time of the most recent election or external input, such as an injected fault.
-fn last_election_or_input(session: &Session) -> Instant {
-    let next = session.next_record();
-    let so_far = session.milestones().rev().skip_while(|milestone| milestone.record >= next);
-    let mut turns = so_far.filter(|m| matches!(m.kind(), Kind::Election | Kind::Input));
-    turns.next().map_or(Instant::ZERO, |turn| turn.at)
+    /// Returns the time of the most recent election or external input, such as an injected fault.
+    fn last_election_or_input(&self) -> Instant {
+        self.past_milestones()
+            .find(|milestone| matches!(milestone.kind(), Kind::Election | Kind::Input))
+            .map_or(Instant::ZERO, |milestone| milestone.at)
+    }
 }

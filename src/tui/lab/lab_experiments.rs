@@ -7,11 +7,9 @@ use crate::lab::{Fault, Origin, RunCommand};
 use crate::narration::lab_experiments::{self, Comparison, LabExperiment, Tour};
 use crate::narration::walkthrough::Verdict;
 use crate::oracles::Finding;
-use crate::sim::Instant;
 use crate::sim::script::directive::Cue;
-use crate::tui::overview::focus::{Narration, Stage};
+use crate::tui::overview::focus::Stage;
 use crate::tui::overview::footer::next_step_hint::TourStep;
-use crate::tui::views::view_inputs::Selection;
 
 pub(crate) const NO_TOUR: &str = "Only a protocol's default cluster has experiments.";
 /// The real microseconds for which a repair is watched before the next experiment is suggested.
@@ -20,17 +18,36 @@ const REPAIR_US: u64 = 4_000_000;
 /// What the run's faults do not tell about the user's progress.
 #[derive(Debug, Default)]
 pub(super) struct TourProgress {
-    /// The faults that have had a walkthrough, each with the experiment whose events it showed.
-    pub shown: Vec<(Fault, &'static LabExperiment)>,
+    pub shown: Vec<ShownExperiment>,
     /// The latest fault for which a comparison was suggested, and one has been opened.
     pub compared: Option<Fault>,
     /// The classes that were tried before a violation, if the user has restarted to go on with the others.
     pub tried: Vec<&'static str>,
 }
 
+/// A fault that has had a walkthrough, and the experiment whose events that showed.
+#[derive(Debug)]
+pub(super) struct ShownExperiment {
+    pub fault: Fault,
+    pub experiment: &'static LabExperiment,
+}
+
+/// How far the user has come with the run's latest fault.
+#[derive(Clone, Copy, Debug)]
+struct FaultProgress {
+    /// The experiment that the fault counts as.
+    experiment: Option<&'static LabExperiment>,
+    /// Whether a walkthrough is telling its events, or is about to.
+    is_watching: bool,
+    /// Whether the comparison that was suggested for the fault has been opened.
+    has_compared: bool,
+    /// Whether the hint has a question about a stale leader to ask.
+    has_question: bool,
+}
+
 impl Lab {
     pub(crate) fn tour(&self) -> Option<&'static Tour> {
-        Tour::offered(&self.session).filter(|_| self.user_controls_time())
+        if self.user_controls_time() { Tour::offered(&self.session) } else { None }
     }
 
     /// Returns whether a fault is the experiment's, or one of its variant that has shown the same.
@@ -40,47 +57,65 @@ impl Lab {
         fault: &AssessedFault,
         experiment: &LabExperiment,
     ) -> bool {
-        let is_alike =
+        let is_same_variant =
             faults::variant(&fault.fault.spec).name == faults::variant(&experiment.fault).name;
-        let has_shown =
-            self.tour_progress.shown.iter().any(|it| it.0 == fault.fault && it.1 == experiment);
-        experiment.matches(run, fault) || is_alike && has_shown
+        let has_shown = self
+            .tour_progress
+            .shown
+            .iter()
+            .any(|shown| shown.fault == fault.fault && shown.experiment == experiment);
+        experiment.matches(run, fault) || (is_same_variant && has_shown)
     }
 
     fn untried_lab_experiment(&self, run: &Assessment<'_>) -> Option<&'static LabExperiment> {
-        let is_new =
-            |it: &&LabExperiment| !run.faults.iter().any(|fault| self.counts_as(run, fault, it));
-        self.tour()?.lab_experiments().into_iter().find(is_new)
+        let is_tried = |experiment: &LabExperiment| {
+            run.faults.iter().any(|fault| self.counts_as(run, fault, experiment))
+        };
+        self.tour()?.lab_experiments().into_iter().find(|experiment| !is_tried(experiment))
+    }
+
+    /// Returns the experiment that the run's latest fault counts as.
+    fn current_lab_experiment(&self, run: &Assessment<'_>) -> Option<&'static LabExperiment> {
+        let fault = run.faults.last()?;
+        let experiments = self.tour()?.lab_experiments();
+        experiments.into_iter().find(|experiment| self.counts_as(run, fault, experiment))
     }
 
     /// Returns the next experiment, or why none can begin.
     pub(crate) fn next_lab_experiment(&self) -> Result<&'static LabExperiment, &'static str> {
-        self.tour().ok_or(NO_TOUR)?;
-        match self.untried_lab_experiment(&Assessment::with_scene(&self.session, &self.scene)) {
-            None => Err("This run has had both experiments. Restart it, or change the protocol."),
-            Some(_) if self.has_fault() => {
-                Err("Another fault would spoil the experiment. Wait for it to end, or heal it.")
-            }
-            Some(next) => Ok(next),
+        if self.tour().is_none() {
+            return Err(NO_TOUR);
         }
+        let run = Assessment::with_scene(&self.session, &self.scene);
+        let Some(next) = self.untried_lab_experiment(&run) else {
+            return Err("This run has had both experiments. Restart it, or change the protocol.");
+        };
+        if self.has_fault() {
+            return Err(
+                "Another fault would spoil the experiment. Wait for it to end, or heal it.",
+            );
+        }
+        Ok(next)
     }
 
     /// Lets the cluster settle, and injects the next experiment's fault. Returns a message, if any.
     pub(crate) fn begin_lab_experiment(&mut self) -> Option<String> {
         let fault = self.next_lab_experiment().ok()?.fault.clone();
-        let settled =
+
+        let settled_at =
             lab_experiments::settled_at(&Assessment::with_scene(&self.session, &self.scene));
         // After a rewind, the old future's next command must not happen on the way.
-        let before_input = self.session.next_input().map(|it| Instant(it.at.0.saturating_sub(1)));
-        let start = before_input.map_or(settled, |at| at.min(settled));
-        self.session.advance_to(start.max(self.session.clock()), u64::MAX);
+        let start = self.before_next_input(settled_at).max(self.session.clock());
+        self.session.advance_to(start, u64::MAX);
         if let Some(reason) = self.session.refusal(&fault) {
             return Some(reason);
         }
-        self.aim = Selection::Nothing;
-        self.mark = None;
-        (self.running, self.event) = (true, None);
-        self.apply(RunCommand::Inject { fault, heal_after: None }).map(|it| new_branch_message(&it))
+
+        self.reset_target();
+        self.running = true;
+        self.event = None;
+        let new_branch = self.apply(RunCommand::Inject { fault, heal_after: None });
+        new_branch.map(|branch| new_branch_message(&branch))
     }
 
     /// Returns the comparison for the latest fault: the tour's if the fault has shown the limit that
@@ -91,21 +126,23 @@ impl Lab {
             return None;
         }
         let tour = Tour::of(&self.session)?;
-        let fault = run.faults.last()?;
+        let latest = run.faults.last()?;
+
         // What a script has forced after the fault may not fit the other run.
-        let mut later = self.session.journal().iter().filter(|timed| timed.at > fault.fault.at);
-        if later
-            .any(|timed| Cue::of(&timed.input).is_some_and(|cue| !cue.sentence.only_moves_clock()))
-        {
+        let later_inputs = self.session.journal().iter().filter(|timed| timed.at > latest.fault.at);
+        let mut later_cues = later_inputs.filter_map(|timed| Cue::of(&timed.input));
+        if later_cues.any(|cue| !cue.sentence.only_moves_clock()) {
             return None;
         }
-        if self.tour().is_some() && self.counts_as(run, fault, &tour.beyond) {
+
+        if self.tour().is_some() && self.counts_as(run, latest, &tour.beyond) {
             return tour.comparison.as_ref();
         }
+
         // Another active fault would spoil it.
-        let mut active = run.faults.iter().filter(|fault| fault.healed.is_none());
-        let is_alone = active.next().is_some_and(|first| first.fault.id == fault.fault.id);
-        if is_alone && fault.activated.is_some() { tour.defence(run, fault) } else { None }
+        let oldest_active = run.faults.iter().find(|fault| fault.healed.is_none());
+        let is_alone = oldest_active.is_some_and(|oldest| oldest.fault.id == latest.fault.id);
+        if is_alone && latest.activated.is_some() { tour.defence(run, latest) } else { None }
     }
 
     /// Returns the classes tried so far, if the hint says to restart. Any other restart begins anew.
@@ -114,8 +151,9 @@ impl Lab {
         if !matches!(self.tour_step(&run), Some(TourStep::Restart)) {
             return None;
         }
-        let own = self.faults.iter().map(|(fault, _)| faults::class(&fault.spec).name);
-        Some(own.chain(self.tour_progress.tried.iter().copied()).collect())
+        let tried_in_this_run =
+            self.faults.iter().map(|(fault, _)| faults::class(&fault.spec).name);
+        Some(tried_in_this_run.chain(self.tour_progress.tried.iter().copied()).collect())
     }
 
     pub(crate) fn go_on_after(&mut self, tried: Vec<&'static str>) {
@@ -129,97 +167,144 @@ impl Lab {
             return Some(TourStep::Repair(offer.ok().map(|offer| offer.repair)));
         }
         let step = self.tour_step(run);
+        let Some(advice) = self.activation_advice() else { return step };
+
         let is_watching = matches!(step, Some(TourStep::Watch(_) | TourStep::WatchRepair(_)));
         let has_harm = run.failure().is_some()
             || run.violation().is_some()
             || run.stale_leader_finding().is_some();
-        let has_question = has_harm && self.chains.is_empty();
+        let has_unexplained_harm = has_harm && self.chains.is_empty();
         let is_armed = run.faults.last().is_some_and(|fault| fault.is_armed);
-        match self.activation_advice() {
-            Some(advice) if !(is_watching || has_question || is_armed) => {
-                Some(TourStep::Activate(advice))
-            }
-            _ => step,
+        if is_watching || has_unexplained_harm || is_armed {
+            step
+        } else {
+            Some(TourStep::Activate(advice))
         }
     }
 
     /// Returns what the hint has to say about the experiments, if anything.
     pub(super) fn tour_step(&self, run: &Assessment<'_>) -> Option<TourStep> {
-        let (latest, told) = (run.faults.last(), self.pacing.narrator.narration.as_ref());
-        let experiments = || self.tour().into_iter().flat_map(Tour::lab_experiments);
-        let experiment =
-            latest.and_then(|fault| experiments().find(|it| self.counts_as(run, fault, it)));
-        let is_told = self.pacing.narrator.is_searching() && self.running
-            || told.is_some_and(|told| matches!(told.stage, Stage::Events(_)));
-        let repaired = self.pacing.narrator.repaired();
-        // The next experiment does not wait for the whole walkthrough of a repair.
-        if let Some(fault) = repaired
-            && is_told
-            && experiment.is_none()
-        {
-            return Some(TourStep::WatchRepair(fault));
+        let progress = self.fault_progress(run);
+        if let Some(step) = self.walkthrough_step(run, progress) {
+            return Some(step);
         }
+        // Every later verdict of this run would be about that violation.
+        if progress.has_compared && run.all_findings().any(Finding::is_safety) {
+            return Some(TourStep::Restart);
+        }
+        match run.active_fault() {
+            Some(fault) => self.suggests_healing(fault, progress).then_some(TourStep::Heal),
+            None => self
+                .step_after_repair(run, progress)
+                .or_else(|| self.step_between_faults(run, progress)),
+        }
+    }
+
+    fn fault_progress(&self, run: &Assessment<'_>) -> FaultProgress {
+        let narrator = &self.pacing.narrator;
+        let experiment = self.current_lab_experiment(run);
+        let is_watching = (narrator.is_searching() && self.running)
+            || matches!(narrator.stage(), Some(Stage::Events(_)));
+        let compared_fault = self.tour_progress.compared.as_ref();
         let has_compared =
-            latest.is_some_and(|fault| self.tour_progress.compared.as_ref() == Some(&fault.fault));
+            run.faults.last().is_some_and(|latest| compared_fault == Some(&latest.fault));
         // A stale leader has a question of its own, for a pause and for after the verdict.
         let has_question = experiment.is_none()
             && run.stale_leader_finding().is_some()
             && self.chains.is_empty()
             && !has_compared;
-        if is_told && repaired.is_none() && (self.running || !has_question) {
-            // A question may name the experiment's own target.
-            return Some(TourStep::Watch(
-                latest.and_then(|fault| experiment.filter(|it| it.matches(run, fault))),
-            ));
+        FaultProgress { experiment, is_watching, has_compared, has_question }
+    }
+
+    /// Suggests watching the walkthrough, and then opening the comparison that goes with it.
+    fn walkthrough_step(&self, run: &Assessment<'_>, progress: FaultProgress) -> Option<TourStep> {
+        let narrator = &self.pacing.narrator;
+        if let Some(fault) = narrator.repaired() {
+            // The next experiment does not wait for the whole walkthrough of a repair.
+            let waits = progress.is_watching && progress.experiment.is_none();
+            return waits.then_some(TourStep::WatchRepair(fault));
         }
-        if !has_compared
-            && !is_told
-            && repaired.is_none()
-            && let Some(told) = told
-            && let Some(comparison) = self.suggested_comparison(run)
-        {
-            return Some(if told.has_verdict() {
-                TourStep::Compare(comparison)
-            } else {
-                TourStep::Watch(None)
+
+        if progress.is_watching {
+            if progress.has_question && !self.running {
+                return None;
+            }
+            // An experiment's question may name its target, so it needs that very fault.
+            let exact_experiment = progress.experiment.filter(|experiment| {
+                run.faults.last().is_some_and(|latest| experiment.matches(run, latest))
             });
+            return Some(TourStep::Watch(exact_experiment));
         }
-        // Every later verdict of this run would be about that violation.
-        if has_compared && run.all_findings().any(Finding::is_safety) {
-            return Some(TourStep::Restart);
+
+        if progress.has_compared {
+            return None;
         }
-        // The next fault would get the blame for what is left of this one.
-        let is_guided = has_compared || !self.tour_progress.tried.is_empty();
-        if is_guided && repaired.is_some() && run.active_fault().is_none() && experiment.is_none() {
-            let has_verdict = told.is_some_and(Narration::has_verdict);
-            if has_verdict && Verdict::of(run, None).is_some_and(|own| !own.outcome.is_calm()) {
-                return Some(TourStep::Restart);
-            }
-            if !has_verdict && self.running {
-                return repaired.map(TourStep::WatchRepair);
-            }
+        let narration = narrator.narration.as_ref()?;
+        let comparison = self.suggested_comparison(run)?;
+        Some(if narration.has_verdict() {
+            TourStep::Compare(comparison)
+        } else {
+            TourStep::Watch(None)
+        })
+    }
+
+    fn suggests_healing(&self, fault: &AssessedFault, progress: FaultProgress) -> bool {
+        let walkthrough = self.pacing.narrator.walkthrough();
+        let has_steps = walkthrough.is_some_and(|walkthrough| !walkthrough.events.is_empty());
+        let has_seen_effect = has_steps || progress.has_compared;
+        let is_users = fault.fault.origin == Origin::Hand;
+        has_seen_effect && is_users && !fault.is_armed && !progress.has_question
+    }
+
+    /// Holds the user back until the run has recovered from a repaired fault. The next fault would
+    /// get the blame for what is left of this one.
+    fn step_after_repair(&self, run: &Assessment<'_>, progress: FaultProgress) -> Option<TourStep> {
+        let repaired = self.pacing.narrator.repaired()?;
+        let is_guided = progress.has_compared || !self.tour_progress.tried.is_empty();
+        if !is_guided || progress.experiment.is_some() {
+            return None;
         }
+        if !self.pacing.narrator.has_verdict() {
+            return self.running.then_some(TourStep::WatchRepair(repaired));
+        }
+        let verdict = Verdict::of(run, None)?;
+        if verdict.outcome.is_calm() { None } else { Some(TourStep::Restart) }
+    }
+
+    /// Suggests what to do next while no fault is active.
+    fn step_between_faults(
+        &self,
+        run: &Assessment<'_>,
+        progress: FaultProgress,
+    ) -> Option<TourStep> {
+        let was_experiment = progress.experiment.is_some();
+        let has_finished_class = progress.has_compared && !was_experiment;
+        if has_finished_class || !self.tour_progress.tried.is_empty() {
+            return Some(TourStep::Done);
+        }
+        let Some(next) = self.untried_lab_experiment(run) else {
+            return was_experiment.then_some(TourStep::Done);
+        };
+
+        // The harm of a fault of the user's own comes first.
+        if !was_experiment && run.failure().is_some_and(|failure| !failure.is_over) {
+            return None;
+        }
+        if self.running && self.is_settling(run) {
+            return Some(TourStep::Recover);
+        }
+        Some(TourStep::Begin(next))
+    }
+
+    /// Returns whether the latest fault was healed too recently for the next experiment.
+    fn is_settling(&self, run: &Assessment<'_>) -> bool {
+        let Some(healed_at) = run.faults.last().and_then(|latest| latest.healed) else {
+            return false;
+        };
         // The wait begins only with the first tick after the repair.
-        let is_settling = latest.and_then(|it| it.healed).is_some_and(|at| {
-            at == run.now
-                || run.now < lab_experiments::settled_at(run)
-                    && self.pacing.wait.is_shorter_than(REPAIR_US)
-        });
-        match (run.active_fault(), self.untried_lab_experiment(run)) {
-            (Some(fault), _) => {
-                let has_steps = told.is_some_and(|told| !told.walkthrough.events.is_empty());
-                let is_own = fault.fault.origin == Origin::Hand && !fault.is_armed;
-                ((has_steps || has_compared) && is_own && !has_question).then_some(TourStep::Heal)
-            }
-            (None, _) if has_compared && experiment.is_none() => Some(TourStep::Done),
-            (None, _) if !self.tour_progress.tried.is_empty() => Some(TourStep::Done),
-            (None, None) => experiment.map(|_| TourStep::Done),
-            // The harm of a fault of the user's own comes first.
-            (None, _) if experiment.is_none() && run.failure().is_some_and(|it| !it.is_over) => {
-                None
-            }
-            (None, _) if is_settling && self.running => Some(TourStep::Recover),
-            (None, Some(next)) => Some(TourStep::Begin(next)),
+        if healed_at == run.now {
+            return true;
         }
+        run.now < lab_experiments::settled_at(run) && self.pacing.wait.is_shorter_than(REPAIR_US)
     }
 }

@@ -63,7 +63,7 @@ use crate::faults;
 use crate::incidents;
 use crate::incidents::Incident;
 use crate::lab::assessment::Assessment;
-use crate::lab::{Fault, FaultStatus, Kind, Origin, RUN_MAX, Session};
+use crate::lab::{Fault, FaultStatus, Kind, Milestone, Origin, RUN_MAX, Session};
 use crate::narration::subject::Subject;
 use crate::oracles::Severity;
 use crate::oracles::{Finding, Signal};
@@ -117,7 +117,7 @@ pub struct Lab {
     /// commands than this, leaving it requires confirmation.
     pub kept: usize,
     /// Number of simulation steps that are already saved. Delivering a message is no command.
-    kept_moves: u64,
+    saved_steps: u64,
     /// The selected trace record, if any.
     pub event: Option<EventId>,
     /// How far the focused pane is scrolled, in rows.
@@ -220,7 +220,7 @@ impl Lab {
             limits: RecordingLimits { attribution_events: u64::MAX, horizon: None, end: None },
             beside: TalkRuns::default(),
             kept: session.commands().len(),
-            kept_moves: session.frontier().moves,
+            saved_steps: session.frontier().moves,
             session,
             name,
             running: true,
@@ -277,25 +277,34 @@ impl Lab {
     pub fn refresh(&mut self) {
         self.scene = self.session.scene();
         self.faults = self.session.faults();
+
         self.check_narration();
         self.check_plans();
-        if self.talk_bounds().is_some_and(|cue| cue.until.is_some()) {
-            for (_, variant) in &mut self.beside.others {
-                variant.advance_to(self.session.clock().max(variant.clock()), u64::MAX);
-            }
-        }
+        self.advance_talk_runs();
         if self.marks_causes() {
             self.attribution.follow(&Assessment::with_scene(&self.session, &self.scene));
         } else {
             self.attribution = Attribution::default();
         }
+
         self.log_new_milestones();
         self.news = status_line::newest(self);
         if let Some(player) = self.incident.shown_mut() {
             player.sync(&self.session);
         }
-        if let Some(lesson) = self.guide.as_deref_mut() {
-            lesson.refresh(&self.session);
+        if let Some(exercise) = self.guide.as_deref_mut() {
+            exercise.refresh(&self.session);
+        }
+    }
+
+    /// Brings the runs that a talk shows beside this one up to its clock, while the talk plays.
+    fn advance_talk_runs(&mut self) {
+        let is_talk_playing = self.talk_bounds().is_some_and(|bounds| bounds.until.is_some());
+        if !is_talk_playing {
+            return;
+        }
+        for (_, run) in &mut self.beside.others {
+            run.advance_to(self.session.clock().max(run.clock()), u64::MAX);
         }
     }
 
@@ -303,14 +312,15 @@ impl Lab {
     /// an incident has a screen of its own.
     fn marks_causes(&self) -> bool {
         let is_taught = self.leading_lesson().is_some() && self.attempt().is_none();
-        let is_led = self.is_in_talk() || is_taught;
-        !self.faults.is_empty() && !is_led && self.incident.shown().is_none()
+        let are_causes_named = self.is_in_talk() || is_taught;
+        !self.faults.is_empty() && !are_causes_named && self.incident.shown().is_none()
     }
 
     pub(super) fn toggle_running(&mut self) {
         self.running = !self.running;
         if self.running {
-            (self.event, self.scroll) = (None, 0);
+            self.event = None;
+            self.scroll = 0;
             if self.is_stopped() && self.is_quiet() {
                 self.play_on();
             }
@@ -333,7 +343,7 @@ impl Lab {
 
     /// Returns whether the comparison run is still catching up.
     pub fn waits_for_other(&self) -> bool {
-        self.comparison().is_some_and(|other| !other.is_there(&self.session))
+        self.comparison().is_some_and(|comparison| !comparison.is_there(&self.session))
     }
 
     /// Returns whether the search for a fix is still running.
@@ -341,22 +351,25 @@ impl Lab {
         self.remedy_search().is_some_and(|search| !search.is_done())
     }
 
-    /// Starts searching for a change that would have prevented `asked`, an error or failure whose
+    /// Starts searching for a change that would have prevented `finding`, an error or failure whose
     /// causes have been analysed.
-    pub(super) fn search_for_fix(&mut self, asked: &Finding) {
+    pub(super) fn search_for_fix(&mut self, finding: &Finding) {
         // A task of the course has named the defence, and the search might prefer a partial one.
         if self.has_reached_goal() {
             return;
         }
-        let chain = self.chains.iter().find(|chain| chain.finding.same(asked));
+        let chain = self.chains.iter().find(|chain| chain.finding.same(finding));
         self.helps = chain.and_then(|chain| RemedySearch::begin(&self.session, chain));
     }
 
     /// Returns whether the latest explanation is still current, and found nothing to fix.
     pub(crate) fn has_nothing_to_fix(&self) -> bool {
         let Some(finding) = self.finding_in_question() else { return true };
-        let explained = self.chains.first().filter(|it| it.finding.property == finding.property);
-        finding.grade == Severity::Deviation || explained.is_some_and(|it| it.faults.is_empty())
+        if finding.grade == Severity::Deviation {
+            return true;
+        }
+        let Some(latest) = self.chains.first() else { return false };
+        latest.finding.property == finding.property && latest.faults.is_empty()
     }
 
     /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
@@ -367,6 +380,11 @@ impl Lab {
         self.play(real_us, out_of_time);
         self.look_ahead_to_goal(out_of_time);
         self.search_trigger();
+        self.advance_attribution(out_of_time);
+    }
+
+    /// Works on the reruns that mark the causes.
+    fn advance_attribution(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         // One slice is done even in a full frame, or playback at full speed would starve the reruns.
         while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
             self.limits.attribution_events -= ATTRIBUTION_SLICE;
@@ -386,64 +404,92 @@ impl Lab {
 
     /// Returns whether the lesson has paused the run to wait for the learner.
     pub fn held_by_lesson(&self) -> bool {
-        self.exercise().is_some_and(|lesson| !lesson.runs())
+        self.exercise().is_some_and(|exercise| !exercise.runs())
     }
 
+    /// Works on the cause analysis, or else on the search for a fix that follows it.
     fn advance_analysis(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        let Some(analysis) = &mut self.inquiry else {
-            let Some(search) = self.helps.as_mut().filter(|search| !search.is_done()) else {
-                return;
-            };
-            while !search.work(&self.session, &self.chains, ANALYSIS_SLICE) && !out_of_time() {}
+        let Some(mut analysis) = self.inquiry.take() else {
+            self.advance_remedy_search(out_of_time);
             return;
         };
-        let before = analysis.progress().done;
-        let mut done = analysis.work(ANALYSIS_SLICE).is_complete();
-        while !done && !out_of_time() {
-            done = analysis.work(ANALYSIS_SLICE).is_complete();
+
+        let done_before = analysis.progress().done;
+        let mut is_complete = analysis.work(ANALYSIS_SLICE).is_complete();
+        while !is_complete && !out_of_time() {
+            is_complete = analysis.work(ANALYSIS_SLICE).is_complete();
         }
+
         let chain = analysis.chain();
-        let asked = chain.finding.clone();
-        // Drop the cached explanations that the new one, `chain`, makes redundant. It can explain
-        // several related failures, so it may replace more than one.
-        let is_superseded = |known: &Chain| {
-            known.finding.same(&chain.finding)
-                || chain.failures.iter().any(|failure| failure.same(&known.finding))
+        let finding = chain.finding.clone();
+        self.cache_chain(chain);
+
+        let has_brief = self.why.briefs.iter().any(|brief| brief.finding == finding);
+        if is_complete || !has_brief || analysis.progress().done != done_before {
+            self.update_briefs(&analysis, &finding);
+        }
+
+        if is_complete {
+            self.finish_analysis(&analysis, &finding);
+        } else {
+            self.inquiry = Some(analysis);
+        }
+    }
+
+    fn advance_remedy_search(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+        let Some(search) = &mut self.helps else { return };
+        if search.is_done() {
+            return;
+        }
+        loop {
+            let is_done = search.work(&self.session, &self.chains, ANALYSIS_SLICE);
+            if is_done || out_of_time() {
+                break;
+            }
+        }
+    }
+
+    /// Makes `chain` the newest explanation, and drops those that it makes redundant. It can
+    /// explain several related failures, so it may replace more than one.
+    fn cache_chain(&mut self, chain: Chain) {
+        let is_superseded = |cached: &Chain| {
+            cached.finding.same(&chain.finding)
+                || chain.failures.iter().any(|failure| failure.same(&cached.finding))
         };
-        self.chains.retain(|known| !is_superseded(known));
+        self.chains.retain(|cached| !is_superseded(cached));
         self.chains.insert(0, chain);
         self.chains.truncate(CACHED_CHAINS_MAX);
-        let is_known = self.why.briefs.iter().any(|it| it.finding == asked);
-        if done || !is_known || analysis.progress().done != before {
-            let is_cached =
-                |finding: &Finding| self.chains[1..].iter().any(|it| it.finding == *finding);
-            self.why.briefs.retain(|it| is_cached(&it.finding));
-            self.why.briefs.push(Explained::new(
-                &self.session,
-                asked.clone(),
-                analysis.brief(&self.session),
-            ));
+    }
+
+    /// Writes the short explanation of the newest chain anew, and drops those of uncached chains.
+    fn update_briefs(&mut self, analysis: &CauseAnalysis, finding: &Finding) {
+        let older_chains = &self.chains[1..];
+        self.why
+            .briefs
+            .retain(|brief| older_chains.iter().any(|chain| chain.finding == brief.finding));
+
+        let brief = analysis.brief(&self.session);
+        self.why.briefs.push(Explained::new(&self.session, finding.clone(), brief));
+    }
+
+    /// Follows the complete analysis of `finding` with another analysis, or the search for a fix.
+    fn finish_analysis(&mut self, analysis: &CauseAnalysis, finding: &Finding) {
+        // Some failures occur even without the faults that the analysis blamed. If the user asked
+        // about one of those, it has another cause, so start a new analysis.
+        if let Some(unexplained) = analysis.rest()
+            && let Some(question) = self.why.questions.open_question()
+            && unexplained.holds(&question.asked)
+        {
+            self.chains[0].failures.retain(|failure| !unexplained.holds(failure));
+            self.inquiry = Some(CauseAnalysis::of_rest(&self.session, &unexplained));
+            return;
         }
-        if done {
-            let rest = analysis.rest();
-            self.inquiry = None;
-            // `rest` holds the failures that occur even without the faults that the analysis
-            // blamed. If the user asked about one of those, it has another cause, so start a new
-            // analysis.
-            if let Some(rest) = rest
-                && self.why.questions.open_question().is_some_and(|open| rest.holds(&open.asked))
-            {
-                self.chains[0].failures.retain(|failure| !rest.holds(failure));
-                self.inquiry = Some(CauseAnalysis::of_rest(&self.session, &rest));
-                return;
-            }
-            // Discard an explanation that found no fault, unless an oracle (correctness checker)
-            // reported its error. Any other error without a fault is routine, and the protocol
-            // masked it.
-            let is_reported = |chain: &Chain| chain.finding.is_from_oracle();
-            self.chains.retain(|chain| !chain.faults.is_empty() || is_reported(chain));
-            self.search_for_fix(&asked);
-        }
+
+        // Discard an explanation that found no fault, unless an oracle (correctness checker)
+        // reported its error. Any other error without a fault is routine, and the protocol
+        // masked it.
+        self.chains.retain(|chain| !chain.faults.is_empty() || chain.finding.is_from_oracle());
+        self.search_for_fix(finding);
     }
 
     pub(super) fn is_explained_here(&self) -> bool {
@@ -453,17 +499,25 @@ impl Lab {
     /// Drops the explanations of any other moment. Their counts, and even their causes, may have
     /// changed since.
     pub(super) fn forget_outdated_explanations(&mut self) {
-        if !self.is_explained_here() {
-            self.why.moment = Some((self.session.clock(), self.session.digest()));
-            (self.chains, self.why.briefs) = (Vec::new(), Vec::new());
-            (self.inquiry, self.helps) = (None, None);
+        if self.is_explained_here() {
+            return;
         }
+        self.why.moment = Some((self.session.clock(), self.session.digest()));
+        self.why.briefs.clear();
+        self.chains.clear();
+        self.cancel_analysis();
+    }
+
+    /// Drops the cause analysis and the search for a fix.
+    fn cancel_analysis(&mut self) {
+        self.inquiry = None;
+        self.helps = None;
     }
 
     /// Returns the short explanation of the chain that the user asked about last.
     pub(crate) fn explanation(&self) -> Option<&Explained> {
         let chain = self.chains.first()?;
-        self.why.briefs.iter().rfind(|it| it.finding == chain.finding)
+        self.why.briefs.iter().rfind(|brief| brief.finding == chain.finding)
     }
 
     /// Returns the least simulated time for which a message is on screen, so that the eye can
@@ -482,7 +536,8 @@ impl Lab {
     pub(super) fn toggle_diagram(&mut self, picture: Picture) {
         let is_shown = !self.details && discriminant(&self.picture) == discriminant(&picture);
         self.picture = if is_shown { Picture::Cluster } else { picture };
-        (self.details, self.focus) = (false, Pane::Grid);
+        self.details = false;
+        self.focus = Pane::Grid;
     }
 
     /// Returns the leader with the highest epoch among the nodes that are not down.
@@ -493,14 +548,30 @@ impl Lab {
     /// Returns the digit keys of the fault classes that the user has injected, in this run or
     /// earlier.
     pub(crate) fn injected_classes(&self) -> BTreeSet<char> {
-        let injected = self.faults.iter().filter(|(fault, _)| fault.origin == Origin::Hand);
-        let injected = injected.map(|(fault, _)| faults::class(&fault.spec).digit);
-        injected.chain(self.earlier_classes.iter().copied()).collect()
+        let mut digits = self.earlier_classes.clone();
+        for (fault, _) in &self.faults {
+            if fault.origin == Origin::Hand {
+                digits.insert(faults::class(&fault.spec).digit);
+            }
+        }
+        digits
     }
 
     /// Returns whether any fault has not been healed.
     pub fn has_fault(&self) -> bool {
-        self.faults.iter().any(|(_, stage)| *stage != FaultStatus::Healed)
+        self.faults.iter().any(|(_, status)| *status != FaultStatus::Healed)
+    }
+
+    /// Iterates over the faults that have not been healed, oldest first.
+    fn unhealed_faults(&self) -> impl DoubleEndedIterator<Item = &Fault> {
+        let unhealed = self.faults.iter().filter(|(_, status)| *status != FaultStatus::Healed);
+        unhealed.map(|(fault, _)| fault)
+    }
+
+    /// Iterates over the milestones before the current position, newest first.
+    fn past_milestones(&self) -> impl Iterator<Item = &Milestone> {
+        let next_record = self.session.next_record();
+        self.session.milestones().rev().skip_while(move |milestone| milestone.record >= next_record)
     }
 
     /// Returns the error or failure that the `w` (why) key explains.
@@ -508,9 +579,11 @@ impl Lab {
     /// Prefers the one raised at the selected trace record, then the one that the overview shows,
     /// then the latest failure, and then the last error.
     pub fn finding_in_question(&self) -> Option<Finding> {
+        if let Some(selected) = self.selected_finding() {
+            return Some(selected.clone());
+        }
         let run = Assessment::with_scene(&self.session, &self.scene);
-        let current = self.selected_finding().cloned().or_else(|| self.subject().question(&run));
-        current.or_else(|| Subject::default().question(&run))
+        self.subject().question(&run).or_else(|| Subject::default().question(&run))
     }
 
     pub(crate) fn selected_finding(&self) -> Option<&Finding> {
@@ -521,19 +594,18 @@ impl Lab {
     /// Writes the run's new milestones (elections, faults, errors and failures) to the program's
     /// log, with their virtual time.
     fn log_new_milestones(&mut self) {
-        let milestones = self.session.milestones().rev();
-        let new = milestones.take_while(|milestone| milestone.record >= self.first_unlogged);
-        let mut new: Vec<(Instant, String)> = new
+        let newest_first = self.session.milestones().rev();
+        let unlogged: Vec<&Milestone> = newest_first
+            .take_while(|milestone| milestone.record >= self.first_unlogged)
             .filter(|milestone| milestone.kind() != Kind::Commit)
-            .map(|milestone| (milestone.at, milestone.to_string()))
             .collect();
-        new.reverse();
-        for (at, what) in new {
-            log::info!(target: "engine", "t={at} {what}");
+        for milestone in unlogged.into_iter().rev() {
+            log::info!(target: "engine", "t={} {milestone}", milestone.at);
         }
-        let last = self.session.milestones().next_back();
-        let next = last.map_or(EventId(0), |milestone| EventId(milestone.record.0 + 1));
-        self.first_unlogged = self.first_unlogged.max(next);
+
+        if let Some(newest) = self.session.milestones().next_back() {
+            self.first_unlogged = self.first_unlogged.max(EventId(newest.record.0 + 1));
+        }
     }
 
     /// Skips logging for all trace records so far, for example after switching branches.

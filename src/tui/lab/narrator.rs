@@ -5,6 +5,7 @@
 
 use super::Lab;
 use super::follower::READING_US;
+use super::lab_experiments::ShownExperiment;
 use crate::causes::attribution::{Blame, Blames};
 use crate::lab::text::fault_descriptions::lasts;
 use crate::narration::lab_experiments::Tour;
@@ -24,21 +25,28 @@ const STEPS_MAX: u64 = 50_000;
 
 /// The latest fault or repair of a run.
 #[derive(Debug, PartialEq)]
-struct Latest {
+struct LatestOccasion {
     occasion: Occasion,
     branch: String,
     /// Whether there has been another input since, which would change the events too.
     is_overtaken: bool,
 }
 
+/// A copy of the run that goes ahead to find the events of a walkthrough.
+#[derive(Debug)]
+struct Search {
+    forecast: Forecast,
+    /// The time that it has to reach.
+    end: Instant,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Narrator {
-    /// What was last looked into.
-    examined: Option<Latest>,
+    /// The occasion for which a walkthrough was last sought.
+    examined: Option<LatestOccasion>,
     /// Whether it was too late then to look for events.
     was_late: bool,
-    /// The run that is going ahead, and the time that it has to reach.
-    search: Option<(Forecast, Instant)>,
+    search: Option<Search>,
     shots: Vec<Shot>,
     pub narration: Option<Narration>,
     /// The time for which the fault itself, the latest event or the verdict has been shown.
@@ -48,6 +56,18 @@ pub(super) struct Narrator {
 impl Narrator {
     pub fn is_searching(&self) -> bool {
         self.search.is_some()
+    }
+
+    pub fn walkthrough(&self) -> Option<&Walkthrough> {
+        self.narration.as_ref().map(|narration| &narration.walkthrough)
+    }
+
+    pub fn stage(&self) -> Option<Stage> {
+        self.narration.as_ref().map(|narration| narration.stage)
+    }
+
+    pub fn has_verdict(&self) -> bool {
+        self.narration.as_ref().is_some_and(Narration::has_verdict)
     }
 
     /// Returns the fault whose repair is the subject, if a repair is.
@@ -65,13 +85,13 @@ impl Narrator {
     /// Shows what is due at once, because the user has moved through time.
     pub fn jump_to(&mut self, now: Instant) {
         let Some(Narration { walkthrough, stage }) = &mut self.narration else { return };
-        let due = walkthrough.events.partition_point(|it| it.at <= now);
+        let past_events = walkthrough.events.partition_point(|event| event.at <= now);
         *stage = if now > walkthrough.verdict_at {
             Stage::Past
         } else if walkthrough.events.is_empty() {
             Stage::Waiting
         } else {
-            Stage::Events(due)
+            Stage::Events(past_events)
         };
         self.shown_us = 0;
     }
@@ -92,110 +112,138 @@ impl Narrator {
         }
     }
 
-    /// Goes on to the next sentence if its time has come. Returns whether it has.
+    /// Goes on to the next stage if its time has come. Returns whether that brings a new sentence.
     pub fn advance(&mut self, now: Instant, real_us: u64) -> bool {
         self.shown_us += real_us;
-        let Some(Narration { walkthrough, stage }) = &mut self.narration else { return false };
-        *stage = match *stage {
-            Stage::Events(told) => match walkthrough.events.get(told) {
-                Some(next) if next.at <= now && self.shown_us >= READING_US => {
-                    Stage::Events(told + 1)
-                }
-                None if walkthrough.verdict_at <= now && self.shown_us >= LAST_EVENT_US => {
-                    Stage::Verdict
-                }
-                _ => return false,
-            },
-            Stage::Waiting if walkthrough.verdict_at <= now => Stage::Past,
-            Stage::Verdict if self.shown_us >= VERDICT_US => Stage::Past,
-            _ => return false,
-        };
+        let Some(narration) = &mut self.narration else { return false };
+        let Some(stage) = next_stage(narration, now, self.shown_us) else { return false };
+        narration.stage = stage;
         self.shown_us = 0;
-        *stage != Stage::Past
+        stage != Stage::Past
+    }
+}
+
+/// Returns the stage that is due once the current one has been shown for `shown_us`, if any is.
+fn next_stage(narration: &Narration, now: Instant, shown_us: u64) -> Option<Stage> {
+    let walkthrough = &narration.walkthrough;
+    let is_verdict_due = walkthrough.verdict_at <= now;
+    match narration.stage {
+        Stage::Events(count) => match walkthrough.events.get(count) {
+            Some(next) if next.at <= now && shown_us >= READING_US => {
+                Some(Stage::Events(count + 1))
+            }
+            None if is_verdict_due && shown_us >= LAST_EVENT_US => Some(Stage::Verdict),
+            _ => None,
+        },
+        Stage::Waiting if is_verdict_due => Some(Stage::Past),
+        Stage::Verdict if shown_us >= VERDICT_US => Some(Stage::Past),
+        _ => None,
     }
 }
 
 impl Lab {
     /// Returns the latest fault or repair, if a walkthrough may follow it.
-    fn latest(&self) -> Option<Latest> {
+    fn latest_occasion(&self) -> Option<LatestOccasion> {
         let tour = Tour::of(&self.session)?;
         let occasion = Occasion::latest(&self.session)?;
+
         // A scenario with other settings has a point of its own, and a recording has little time.
         let is_plain = occasion.fault.is_users() || tour.has_default_settings(&self.session);
         let has_time = self.limits.end.is_none() || self.session.journal().len() == 1;
         if !is_plain || !has_time {
             return None;
         }
-        let mut later = self.session.past_inputs().iter().filter(|timed| timed.at > occasion.at);
-        let is_overtaken = later
+
+        let mut later_inputs =
+            self.session.past_inputs().iter().filter(|timed| timed.at > occasion.at);
+        let is_overtaken = later_inputs
             .any(|timed| Cue::of(&timed.input).is_none_or(|cue| !cue.sentence.only_moves_clock()));
-        Some(Latest { occasion, branch: self.session.branch().to_owned(), is_overtaken })
+        Some(LatestOccasion { occasion, branch: self.session.branch().to_owned(), is_overtaken })
     }
 
     /// Returns whether the latest fault or repair ends in a verdict.
     pub(super) fn gives_verdict(&self) -> bool {
-        self.latest().is_some()
+        self.latest_occasion().is_some()
     }
 
     /// Drops the walkthrough of an earlier occasion, and begins the search for that of a new one.
     pub(super) fn check_narration(&mut self) {
-        let latest = self.latest();
+        let latest = self.latest_occasion();
         let now = self.session.clock();
         let is_late = latest.as_ref().is_some_and(|latest| {
             latest.is_overtaken || now > latest.occasion.horizon(&self.session)
         });
-        let narrator = &self.pacing.narrator;
+
         // After a rewind, there is time for the events that it was too late for.
-        if latest == narrator.examined && (is_late || !narrator.was_late) {
+        let has_time_again = self.pacing.narrator.was_late && !is_late;
+        if latest == self.pacing.narrator.examined && !has_time_again {
             return;
         }
+
         self.pacing.narrator = Narrator::default();
         if !self.follows_topic() {
             return;
         }
         let Some(latest) = latest else { return };
-        let occasion = &latest.occasion;
-        let narrator = &mut self.pacing.narrator;
         if is_late {
-            narrator.begin(Walkthrough::without_events(&self.session, occasion.clone()), now);
+            let walkthrough = Walkthrough::without_events(&self.session, latest.occasion.clone());
+            self.pacing.narrator.begin(walkthrough, now);
         } else {
-            let history = self.session.fault_history(occasion.fault.id);
-            let first = match history.healed {
-                Some((record, _)) if occasion.is_repair => record,
-                _ => history.injected,
-            };
-            let mut horizon = occasion.horizon(&self.session);
-            // A recording that ends before the restart has only the crash to tell.
-            if let (Some(end), Some(downtime)) = (self.limits.end, lasts(&occasion.fault.spec))
-                && end < occasion.at + downtime
-            {
-                horizon = horizon.min(end);
-            }
-            let input = self.session.next_input().map(|next| Instant(next.at.0.saturating_sub(1)));
-            let end = input.map_or(horizon, |at| at.min(horizon));
-            narrator.search = Some((Forecast::since(&self.session, first), end));
+            self.pacing.narrator.search = Some(self.walkthrough_search(&latest.occasion));
         }
-        narrator.was_late = is_late;
-        narrator.examined = Some(latest);
+        self.pacing.narrator.was_late = is_late;
+        self.pacing.narrator.examined = Some(latest);
     }
 
+    /// Prepares the search for the events that follow `occasion`. It ends before the next input.
+    fn walkthrough_search(&self, occasion: &Occasion) -> Search {
+        let history = self.session.fault_history(occasion.fault.id);
+        let first_record = match history.healed {
+            Some((record, _)) if occasion.is_repair => record,
+            _ => history.injected,
+        };
+
+        let mut end = occasion.horizon(&self.session);
+        // A recording that ends before the restart has only the crash to tell.
+        if let Some(recording_end) = self.limits.end
+            && let Some(downtime) = lasts(&occasion.fault.spec)
+            && recording_end < occasion.at + downtime
+        {
+            end = end.min(recording_end);
+        }
+        Search {
+            forecast: Forecast::since(&self.session, first_record),
+            end: self.before_next_input(end),
+        }
+    }
+
+    /// Returns `at`, or the last instant before the next input if that is earlier.
+    pub(super) fn before_next_input(&self, at: Instant) -> Instant {
+        match self.session.next_input() {
+            Some(input) => at.min(Instant(input.at.0.saturating_sub(1))),
+            None => at,
+        }
+    }
+
+    /// Works on the search, and begins the walkthrough once the search is over.
     pub(super) fn search_walkthrough(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         let narrator = &mut self.pacing.narrator;
-        let (Some((forecast, end)), Some(latest)) = (&mut narrator.search, &narrator.examined)
-        else {
-            return;
-        };
-        while forecast.end() < *end && forecast.steps() < self.session.position().moves + STEPS_MAX
-        {
+        let Some(Search { forecast, end }) = &mut narrator.search else { return };
+        let Some(LatestOccasion { occasion, .. }) = &narrator.examined else { return };
+
+        let steps_max = self.session.position().moves + STEPS_MAX;
+        while forecast.end() < *end && forecast.steps() < steps_max {
             forecast.extend(*end);
             if out_of_time() {
                 return;
             }
         }
+
         let waited_us = narrator.shown_us;
-        let (walkthrough, shots) = forecast.walkthrough(latest.occasion.clone(), waited_us);
+        let (walkthrough, shots) = forecast.walkthrough(occasion.clone(), waited_us);
         if let Some(experiment) = walkthrough.lab_experiment {
-            self.tour_progress.shown.push((latest.occasion.fault.clone(), experiment));
+            let fault = occasion.fault.clone();
+            self.tour_progress.shown.push(ShownExperiment { fault, experiment });
         }
         if !shots.is_empty() {
             // The usual headline would stay until the first event, when it is long out of date.
@@ -203,6 +251,7 @@ impl Lab {
         }
         narrator.shots = shots;
         narrator.begin(walkthrough, self.session.clock());
+        // The fault has been on the screen throughout the search.
         narrator.shown_us = waited_us;
     }
 
@@ -210,11 +259,11 @@ impl Lab {
     /// because the harm may be yet to come.
     pub(super) fn blames(&self) -> Blames {
         let mut blames = self.attribution.blames();
-        if let Some(told) = &self.pacing.narrator.narration
-            && matches!(told.stage, Stage::Events(_))
-            && !told.walkthrough.occasion.is_repair
+        if let Some(Narration { walkthrough, stage: Stage::Events(_) }) =
+            &self.pacing.narrator.narration
+            && !walkthrough.occasion.is_repair
         {
-            let fault = told.walkthrough.occasion.fault.id;
+            let fault = walkthrough.occasion.fault.id;
             blames.retain(|id, blame| *id != fault || matches!(blame, Blame::Caused(_)));
         }
         blames
@@ -240,31 +289,37 @@ impl Lab {
             self.play_shot(None, 0);
             return Some(now);
         }
-        let Narration { walkthrough, stage } = self.pacing.narrator.narration.as_ref()?;
-        let (stage, verdict_at, last) =
-            (*stage, walkthrough.verdict_at, self.pacing.narrator.shots.last()?);
+
+        let narrator = &self.pacing.narrator;
+        let Narration { walkthrough, stage } = narrator.narration.as_ref()?;
+        let last_shot = narrator.shots.last()?;
+        if let Some(shot) = narrator.shots.iter().find(|shot| now < shot.ends) {
+            return Some(self.play_shot(Some(shot.clone()), real_us));
+        }
+
         // Participants remember how a transaction ended, so its picture never goes out of date.
         let is_lasting = self.session.facts().runs_transactions
             && (walkthrough.lab_experiment.is_some() || walkthrough.is_unsafe);
-        let shot = self.pacing.narrator.shots.iter().find(|it| now < it.ends);
-        let is_read = stage == Stage::Events(walkthrough.events.len())
-            && self.pacing.narrator.shown_us >= LAST_EVENT_US;
-        if shot.is_none() && is_read && now < verdict_at {
-            let rest = verdict_at.since(last.ends);
-            // Such a shot would still list its messages beneath the verdict, seconds later.
-            if !last.topic().is_passing()
-                && !last.topic().is_news()
-                && walkthrough.lab_experiment.is_none()
-            {
-                self.pacing.follower.focus.shot = None;
-            }
-            if !is_lasting {
-                self.leave_shots();
-            }
-            self.pace.catch_up(rest, HURRY_US);
-            return Some(verdict_at.min(now + Span(rest.0.max(HURRY_US) * real_us / HURRY_US)));
+        let are_events_read =
+            *stage == Stage::Events(walkthrough.events.len()) && narrator.shown_us >= LAST_EVENT_US;
+        let verdict_at = walkthrough.verdict_at;
+        if !are_events_read || now >= verdict_at {
+            let shot = is_lasting.then(|| last_shot.clone());
+            return Some(self.play_shot(shot, real_us));
         }
-        let shot = shot.or(is_lasting.then_some(last)).cloned();
-        Some(self.play_shot(shot, real_us))
+
+        // Only the verdict is left, so hurry to it.
+        let gap = verdict_at.since(last_shot.ends);
+        let topic = last_shot.topic();
+        if !topic.is_passing() && !topic.is_news() && walkthrough.lab_experiment.is_none() {
+            // Such a shot would still list its messages beneath the verdict, seconds later.
+            self.pacing.follower.focus.shot = None;
+        }
+        if !is_lasting {
+            self.leave_shots();
+        }
+        self.pace.catch_up(gap, HURRY_US);
+        let tick = Span(gap.0.max(HURRY_US) * real_us / HURRY_US);
+        Some(verdict_at.min(now + tick))
     }
 }

@@ -12,12 +12,16 @@ impl Lab {
 
     /// Returns whether the user has done something to the run since it was opened or saved.
     pub(in crate::tui) fn has_unsaved_actions(&self) -> bool {
-        let count = self.session.commands().len();
-        let has_delivered = count > 0
-            && self.session.director().is_some_and(|it| it.is_manual)
-            && self.session.frontier().moves > self.kept_moves;
-        // A lesson saves its own progress.
-        !self.is_in_exercise() && (count > self.kept || has_delivered)
+        // An exercise saves its own progress.
+        if self.is_in_exercise() {
+            return false;
+        }
+        let command_count = self.session.commands().len();
+        let has_new_commands = command_count > self.kept;
+        let has_new_deliveries = command_count > 0
+            && self.session.director().is_some_and(|director| director.is_manual)
+            && self.session.frontier().moves > self.saved_steps;
+        has_new_commands || has_new_deliveries
     }
 
     /// Returns whether this run is saved, but one that it has replaced is not.
@@ -27,8 +31,8 @@ impl Lab {
 
     pub(in crate::tui) fn mark_saved(&mut self) {
         self.lineage.was_saved = true;
-        (self.kept, self.kept_moves) =
-            (self.session.commands().len(), self.session.frontier().moves);
+        self.kept = self.session.commands().len();
+        self.saved_steps = self.session.frontier().moves;
     }
 
     /// Returns the commands that are saved, for `keep_only_shared` after a change of branch.
@@ -38,9 +42,10 @@ impl Lab {
 
     /// Counts as saved only what the current branch has in common with the `saved` commands.
     pub(super) fn keep_only_shared(&mut self, saved: &[(Instant, RunCommand)]) {
-        self.kept = saved.iter().zip(self.session.commands()).take_while(|(a, b)| a == b).count();
+        let pairs = saved.iter().zip(self.session.commands());
+        self.kept = pairs.take_while(|(old, current)| old == current).count();
         if self.kept < saved.len() {
-            self.kept_moves = 0;
+            self.saved_steps = 0;
         }
     }
 }

@@ -6,29 +6,31 @@ use crate::lab::assessment::Assessment;
 use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
 use crate::narration::walkthrough::Citation;
-use crate::oracles::Finding;
 use crate::sim::EventId;
 
 impl Lab {
     /// Chooses the subject of the present moment, in which the picture has the topic `shown`.
     pub(super) fn subject_of(&self, run: &Assessment<'_>, shown: Option<Topic>) -> Subject {
-        let told = self.pacing.narrator.narration.as_ref().map(|told| &told.walkthrough);
-        let is_free = self.sets_own_pace() && !self.is_stopped();
-        let mut subject = Subject::choose(run, if is_free { told } else { None }, shown);
-        if let Some(walkthrough) =
-            subject.walkthrough.as_ref().filter(|walkthrough| !walkthrough.occasion.is_repair)
+        let uses_walkthrough = self.sets_own_pace() && !self.is_stopped();
+        let walkthrough = if uses_walkthrough { self.pacing.narrator.walkthrough() } else { None };
+        let mut subject = Subject::choose(run, walkthrough, shown);
+
+        if let Some(walkthrough) = &subject.walkthrough
+            && !walkthrough.occasion.is_repair
         {
-            let blame = self.blames().remove(&walkthrough.occasion.fault.id);
+            let blames = self.blames();
+            let blame = blames.get(&walkthrough.occasion.fault.id);
             subject.is_cleared = run.failure().is_some()
                 && matches!(blame, Some(Blame::NotACause | Blame::NotNeeded));
         }
+
         // A comparison stays with the finding on which it was opened.
         if self.is_comparing()
             && let Some(finding) = &mut subject.finding
         {
-            let kept = self.compared.subject.in_place_of(finding).clone();
-            if run.session.active_findings().contains(&&kept) {
-                *finding = kept;
+            let original = self.compared.subject.in_place_of(finding).clone();
+            if run.session.active_findings().contains(&&original) {
+                *finding = original;
             }
         }
         subject
@@ -46,8 +48,8 @@ impl Lab {
 
     /// Lists what the headline cites, unless the user has stepped to another record, `event`.
     pub(super) fn citations(&self, subject: &Subject, event: Option<EventId>) -> Vec<Citation> {
-        let Some(told) = &self.pacing.narrator.narration else { return Vec::new() };
-        let mut findings = told.violations();
+        let Some(narration) = &self.pacing.narrator.narration else { return Vec::new() };
+        let mut findings = narration.violations();
         // A task may reach its goal long after the steps, and its verdict is then about that.
         if self.has_reached_goal()
             && let Some(finding) = &subject.finding
@@ -56,13 +58,16 @@ impl Lab {
         {
             findings.push(finding);
         }
+
         let Some((latest, earlier)) = findings.split_last() else { return Vec::new() };
         if event.is_some_and(|event| event != latest.event) {
             return Vec::new();
         }
-        let cited = |finding: &&Finding| Citation::of(&self.session, finding);
-        let Some(latest) = cited(latest) else { return Vec::new() };
-        earlier.iter().filter_map(cited).chain([latest]).collect()
+        let Some(latest_citation) = Citation::of(&self.session, latest) else { return Vec::new() };
+        let mut citations: Vec<Citation> =
+            earlier.iter().filter_map(|finding| Citation::of(&self.session, finding)).collect();
+        citations.push(latest_citation);
+        citations
     }
 
     /// Returns whether the subject is not known yet, because the run or its walkthrough is on its way.

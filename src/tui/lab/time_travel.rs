@@ -4,10 +4,10 @@ use super::Lab;
 use crate::lab::trace_queries::key_events;
 use crate::lab::{RUN_MAX, Seek};
 use crate::sim::{Instant, Span};
-use crate::tui::overview::focus::Narration;
 
 /// How far one key press looks for an event that matters, in simulated time and in steps.
-const SEARCH_MAX: (Span, u32) = (Span::secs(5), 20_000);
+const SEARCH_PERIOD: Span = Span::secs(5);
+const SEARCH_STEPS_MAX: u32 = 20_000;
 /// Number of steps that a jump simulates between checks of the frame deadline.
 const STEPS_PER_SLICE: u64 = 2_048;
 
@@ -17,12 +17,13 @@ const PLAY_OUT: Span = Span::secs(1);
 impl Lab {
     /// Skips ahead if the run is playing a fault that is too new to have had its effect.
     pub(crate) fn play_out_injection(&mut self) {
-        if self.pacing.narrator.narration.as_ref().is_some_and(Narration::has_verdict) {
+        if !self.running || self.pacing.narrator.has_verdict() {
             return;
         }
-        let end = self.pacing.last_injection.map(|at| at + PLAY_OUT);
-        if let Some(end) = end.filter(|end| self.running && *end > self.session.clock()) {
-            self.go_to(end);
+        let Some(injected_at) = self.pacing.last_injection else { return };
+        let played_out_at = injected_at + PLAY_OUT;
+        if played_out_at > self.session.clock() {
+            self.go_to(played_out_at);
         }
     }
 
@@ -34,12 +35,16 @@ impl Lab {
 
     /// Steps forward. Returns a message for the user if there was nothing to step to.
     pub(crate) fn step_on(&mut self, skips_routine: bool) -> Option<String> {
-        let (is_found, otherwise) = if skips_routine {
-            (self.next_key_event(), "Only routine events were found. Press the key again to go on.")
+        let is_found = if skips_routine { self.next_key_event() } else { self.forwards() };
+        if is_found {
+            return None;
+        }
+        let message = if skips_routine {
+            "Only routine events were found. Press the key again to go on."
         } else {
-            (self.forwards(), "There are no more events.")
+            "There are no more events."
         };
-        (!is_found).then(|| otherwise.to_owned())
+        Some(message.to_owned())
     }
 
     pub(crate) fn step_back(&mut self, skips_routine: bool) -> Option<String> {
@@ -49,13 +54,14 @@ impl Lab {
 
     /// Pauses at the next event that matters. Returns `false` if there is none within reach.
     pub(crate) fn next_key_event(&mut self) -> bool {
-        let limit = self.session.clock() + SEARCH_MAX.0;
-        for _ in 0..SEARCH_MAX.1 {
-            let first = self.session.next_record();
-            if !self.forwards() || self.session.clock() > limit {
+        let limit = self.session.clock() + SEARCH_PERIOD;
+        for _ in 0..SEARCH_STEPS_MAX {
+            let first_new_record = self.session.next_record();
+            let moved = self.forwards();
+            if !moved || self.session.clock() > limit {
                 break;
             }
-            if let Some(record) = key_events::newest_since(&self.session, first) {
+            if let Some(record) = key_events::newest_since(&self.session, first_new_record) {
                 self.event = Some(record.id);
                 return true;
             }
@@ -68,9 +74,8 @@ impl Lab {
         let start = self.session.position().moves;
         // The newest such event may belong to the current step, so look a second time.
         for _ in 0..2 {
-            let Some(id) = key_events::newest(&self.session, SEARCH_MAX.1).map(|it| it.id) else {
-                break;
-            };
+            let Some(record) = key_events::newest(&self.session, SEARCH_STEPS_MAX) else { break };
+            let id = record.id;
             self.seek(Seek::Record(id));
             self.event = Some(id);
             if self.session.position().moves < start {
@@ -86,16 +91,19 @@ impl Lab {
     pub(crate) fn go_to(&mut self, at: Instant) {
         self.seek(Seek::Time(at));
         self.event = None;
-        let is_free = self.user_controls_time();
-        self.jump =
-            Some(at.min(Instant(RUN_MAX.0))).filter(|at| is_free && *at > self.session.clock());
-        self.continue_jump(&mut || true);
+
+        let target = at.min(Instant(RUN_MAX.0));
+        let needs_jump = self.user_controls_time() && target > self.session.clock();
+        self.jump = needs_jump.then_some(target);
+        let mut stop_after_one_slice = || true;
+        self.continue_jump(&mut stop_after_one_slice);
     }
 
     /// Simulates towards the target of a jump until `out_of_time` returns `true`.
     pub(super) fn continue_jump(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         while let Some(target) = self.jump {
-            if self.session.advance_to(target, STEPS_PER_SLICE) || self.is_over() {
+            let has_arrived = self.session.advance_to(target, STEPS_PER_SLICE);
+            if has_arrived || self.is_over() {
                 self.jump = None;
             }
             if out_of_time() {

@@ -14,18 +14,13 @@ use crate::lab::assessment::{Assessment, State};
 use crate::narration::walkthrough::{CATCH_UP, SLOW_VERDICT_PERIOD, VERDICT_PERIOD};
 use crate::sim::{EventId, EventKind, Input, Instant, Span};
 use crate::tui::overview::cluster::playback::CROSSING_US;
-use crate::tui::overview::focus::Narration;
 
-/// The real microseconds after a change for which the run plays as at rest, for which it plays at
-/// the usual speeds, and by which what the user waits for has come.
+/// The real microseconds after a change for which the run plays as at rest.
 const AT_REST_US: u64 = 2_000_000;
+/// The same for the usual speeds.
 const WATCHED_US: u64 = 6_500_000;
+/// The real microseconds after a change by which the awaited time has to be reached.
 const DEADLINE_US: u64 = 9_300_000;
-/// While topics are followed: the time for which shots are planned, that at which even an unfinished
-/// one ends, and the deadline, which leaves the headline time to catch up.
-const PLANNED_US: u64 = 10_500_000;
-const SHOTS_MAX_US: u64 = 12_300_000;
-const LATE_DEADLINE_US: u64 = 14_800_000 - READING_US;
 /// The time for which the clock hurries, if the deadline allows.
 const HURRY_US: u64 = DEADLINE_US - WATCHED_US;
 
@@ -33,6 +28,25 @@ const HURRY_US: u64 = DEADLINE_US - WATCHED_US;
 const RECOVERY_MAX: Span = Span::secs(30);
 /// The most records that are searched for the latest message.
 const SEARCH_MAX: usize = 64;
+
+/// How the follower spends a wait, in real microseconds since it began.
+#[derive(Clone, Copy, Debug)]
+struct Budget {
+    /// The time by which shots are planned to end.
+    planning_end: u64,
+    /// The time at which even an unfinished shot ends.
+    cutoff: u64,
+    /// The time by which the clock has to arrive.
+    deadline: u64,
+}
+
+/// The wait for a verdict or the end of a recording. Its deadline leaves the headline time to catch
+/// up.
+const LONG_BUDGET: Budget =
+    Budget { planning_end: 10_500_000, cutoff: 12_300_000, deadline: 14_800_000 - READING_US };
+/// The wait for a scheduled fault or repair.
+const SHORT_BUDGET: Budget =
+    Budget { planning_end: WATCHED_US, cutoff: WATCHED_US, deadline: DEADLINE_US };
 
 /// The time since the latest injection or healing, or since playback began.
 #[derive(Clone, Copy, Debug, Default)]
@@ -53,7 +67,7 @@ impl Wait {
     }
 
     /// Begins anew, and awaits no verdict on what came before `next`.
-    pub fn from(next: EventId) -> Wait {
+    pub fn starting_at(next: EventId) -> Wait {
         Wait { unseen: next, ..Wait::default() }
     }
 }
@@ -71,78 +85,107 @@ struct Ahead {
 }
 
 /// Returns the time by which the latest change has shown its effect, and a timed fault has ended.
-fn verdict(lab: &Lab, at: Instant) -> Instant {
+fn verdict_time(lab: &Lab, changed_at: Instant) -> Instant {
     let period = if lab.pace.is_usually_real_time() { SLOW_VERDICT_PERIOD } else { VERDICT_PERIOD };
-    let ends = lab.session.journal().iter().filter_map(|it| match &it.input {
-        Input::Inject(_, plan) if it.at <= lab.scene.now => {
-            Some(it.at + plan.holds_for? + CATCH_UP)
+    let mut verdict_at = changed_at + period;
+
+    for timed in lab.session.journal() {
+        if let Input::Inject(_, plan) = &timed.input
+            && timed.at <= lab.scene.now
+            && let Some(duration) = plan.holds_for
+        {
+            verdict_at = verdict_at.max(timed.at + duration + CATCH_UP);
         }
-        _ => None,
-    });
-    let told = lab.pacing.narrator.narration.as_ref().map(|told| told.walkthrough.verdict_at);
-    let verdict = ends.chain(told).chain(lab.goal_time()).fold(at + period, Instant::max);
-    let is_recovering = || {
-        let state = Assessment::with_scene(&lab.session, &lab.scene).state;
-        matches!(
-            state,
-            State::Recovering(_)
-                | State::Lagging(_)
-                | State::Injected
-                | State::Unnoticed
-                | State::Armed
-        )
-    };
-    let is_open = lab.scene.now < at + RECOVERY_MAX && is_recovering();
-    if is_open { verdict.max(at + RECOVERY_MAX) } else { verdict }
+    }
+    if let Some(walkthrough) = lab.pacing.narrator.walkthrough() {
+        verdict_at = verdict_at.max(walkthrough.verdict_at);
+    }
+    if let Some(goal_at) = lab.goal_time() {
+        verdict_at = verdict_at.max(goal_at);
+    }
+
+    let recovery_deadline = changed_at + RECOVERY_MAX;
+    if lab.scene.now < recovery_deadline && is_outcome_open(lab) {
+        verdict_at = verdict_at.max(recovery_deadline);
+    }
+    verdict_at
+}
+
+/// Returns whether the run is still recovering, or its fault has yet to show an effect.
+fn is_outcome_open(lab: &Lab) -> bool {
+    matches!(
+        Assessment::with_scene(&lab.session, &lab.scene).state,
+        State::Recovering(_)
+            | State::Lagging(_)
+            | State::Injected
+            | State::Unnoticed
+            | State::Armed
+    )
 }
 
 /// Returns whether no message is in flight, and the last one has been seen to arrive.
 fn is_silent(lab: &Lab) -> bool {
+    if !lab.scene.flights.is_empty() {
+        return false;
+    }
     let mut records = lab.session.newest_records().take(SEARCH_MAX);
-    let last = records.find(|it| matches!(it.what, EventKind::Sent { .. }));
+    let last_send = records.find(|record| matches!(record.what, EventKind::Sent { .. }));
+    let Some(last_send) = last_send else { return true };
+
     let clock = lab.pacing.playback.clock(lab.scene.now, lab.glow());
-    let since = |at: Instant| clock.real_us(lab.scene.now) - clock.real_us(at);
-    lab.scene.flights.is_empty() && last.is_none_or(|it| since(it.at) > 2 * CROSSING_US as i64)
+    let elapsed_us = clock.real_us(lab.scene.now) - clock.real_us(last_send.at);
+    elapsed_us > 2 * CROSSING_US as i64
+}
+
+/// Returns the earlier of two times, either of which may be missing.
+fn earlier_of(first: Option<Instant>, second: Option<Instant>) -> Option<Instant> {
+    [first, second].into_iter().flatten().min()
 }
 
 impl Lab {
     /// Notes a new fault or repair. Returns the time of the verdict, if one is awaited.
     fn awaited_verdict(&mut self) -> Option<Instant> {
-        let (now, next) = (self.scene.now, self.session.next_record());
-        let new = self.session.milestones().rev().skip_while(|it| it.record >= next);
-        let change =
-            new.take_while(|it| it.record >= self.pacing.wait.unseen).find(|it| match it.what {
-                MilestoneEvent::Injected(_) => true,
-                // The end of a timed fault was part of what the user waited for.
-                MilestoneEvent::Healed(_) => {
-                    self.pacing.wait.change.is_none() || self.is_input_at(it.at)
-                }
-                _ => false,
-            });
-        if let Some(at) = change.map(|it| it.at) {
+        if let Some(changed_at) = self.unseen_change() {
             // A recording has a limited length, however many faults it has.
-            let goes_on = self.limits.end.is_some() && self.pacing.wait.change.is_some();
-            self.pacing.wait = Wait {
-                change: Some(at),
-                ..if goes_on { self.pacing.wait } else { Wait::default() }
-            };
+            let continues_wait = self.limits.end.is_some() && self.pacing.wait.change.is_some();
+            if !continues_wait {
+                self.pacing.wait = Wait::default();
+            }
+            self.pacing.wait.change = Some(changed_at);
             self.interrupt_shot();
         }
-        let verdict = self.pacing.wait.change.map(|at| verdict(self, at)).filter(|at| *at > now);
-        if verdict.is_none() && self.pacing.wait.change.is_some() {
-            self.pacing.wait = Wait::default();
+        let next_record = self.session.next_record();
+        self.pacing.wait.unseen = next_record;
+
+        let verdict_at = verdict_time(self, self.pacing.wait.change?);
+        if verdict_at <= self.scene.now {
+            self.pacing.wait = Wait::starting_at(next_record);
+            return None;
         }
-        self.pacing.wait.unseen = next;
-        verdict
+        Some(verdict_at)
+    }
+
+    /// Returns the time of the newest fault or repair that the wait has not noted yet.
+    fn unseen_change(&self) -> Option<Instant> {
+        let wait = &self.pacing.wait;
+        let mut unseen =
+            self.past_milestones().take_while(|milestone| milestone.record >= wait.unseen);
+        let change = unseen.find(|milestone| match milestone.what {
+            MilestoneEvent::Injected(_) => true,
+            // The end of a timed fault was part of what the user waited for.
+            MilestoneEvent::Healed(_) => wait.change.is_none() || self.is_input_at(milestone.at),
+            _ => false,
+        })?;
+        Some(change.at)
     }
 
     /// Adds a tick to the wait, and returns what the user waits for.
-    fn wait(&mut self, real_us: u64) -> Ahead {
+    fn advance_wait(&mut self, real_us: u64) -> Ahead {
         let verdict = self.awaited_verdict();
         let input = self.session.next_input().map(|next| next.at).filter(|at| *at > self.scene.now);
-        let stop = input.into_iter().chain(self.limits.end).min();
-        let awaited =
-            if self.pace.is_by_hand() { None } else { verdict.into_iter().chain(stop).min() };
+        let stop = earlier_of(input, self.limits.end);
+        let awaited = if self.pace.is_by_hand() { None } else { earlier_of(verdict, stop) };
+
         let wait = &mut self.pacing.wait;
         if awaited.is_some() {
             wait.played_us += real_us;
@@ -163,11 +206,11 @@ impl Lab {
     }
 
     pub(super) fn pace_by_narrator(&mut self, real_us: u64) -> Stride {
-        let ahead = self.wait(real_us);
+        let ahead = self.advance_wait(real_us);
         let target = self.play_walkthrough(real_us.min(TICK_MAX_US));
-        if self.pacing.narrator.narration.as_ref().is_some_and(Narration::has_verdict) {
+        if self.pacing.narrator.has_verdict() {
             // A walkthrough brings its own verdict.
-            self.pacing.wait = Wait::from(self.session.next_record());
+            self.pacing.wait = Wait::starting_at(self.session.next_record());
         }
         self.stride(target, ahead)
     }
@@ -177,32 +220,36 @@ impl Lab {
         real_us: u64,
         out_of_time: &mut dyn FnMut() -> bool,
     ) -> Stride {
-        let ahead = self.wait(real_us);
+        let ahead = self.advance_wait(real_us);
         let Wait { played_us, deadline_us, .. } = self.pacing.wait;
-        let (planned_us, most_us, latest_us) =
-            if ahead.verdict.is_some() || ahead.stop != ahead.input {
-                (PLANNED_US, SHOTS_MAX_US, LATE_DEADLINE_US)
-            } else {
-                (WATCHED_US, WATCHED_US, DEADLINE_US)
-            };
-        if deadline_us.is_none() && played_us <= most_us && !self.pace.is_racing() {
-            let left_us = ahead.awaited.map(|_| planned_us.saturating_sub(played_us));
+        let recording_ends_first = ahead.stop != ahead.input;
+        let budget = if ahead.verdict.is_some() || recording_ends_first {
+            LONG_BUDGET
+        } else {
+            SHORT_BUDGET
+        };
+
+        let is_hurrying = deadline_us.is_some();
+        if !is_hurrying && played_us <= budget.cutoff && !self.pace.is_racing() {
+            let is_waiting = ahead.awaited.is_some();
+            let left_us = is_waiting.then_some(budget.planning_end.saturating_sub(played_us));
             let limits = Limits { before: ahead.stop, left_us };
             let target = self.follow_topic(real_us.min(TICK_MAX_US), limits, out_of_time);
             if target.is_some() {
                 return self.stride(target, ahead);
             }
         }
+
         self.leave_shots();
         match ahead.awaited {
-            Some(at) => self.hurry(at, latest_us),
+            Some(at) => self.hurry(at, budget.deadline),
             None => self.pace_without_topic(played_us),
         }
         self.stride(None, ahead)
     }
 
     pub(super) fn pace_by_speed(&mut self, real_us: u64) -> Stride {
-        let ahead = self.wait(real_us);
+        let ahead = self.advance_wait(real_us);
         let played_us = self.pacing.wait.played_us;
         match ahead.awaited {
             Some(at) if played_us > WATCHED_US => self.hurry(at, DEADLINE_US),
@@ -214,8 +261,10 @@ impl Lab {
     /// Sets the speed that reaches `at` before the wait has lasted for `latest_us`.
     fn hurry(&mut self, at: Instant, latest_us: u64) {
         let wait = &mut self.pacing.wait;
-        let due_us = *wait.deadline_us.get_or_insert(latest_us.min(wait.played_us + HURRY_US));
-        self.pace.catch_up(at.since(self.scene.now), due_us.saturating_sub(wait.played_us));
+        // The first tick that hurries fixes the deadline.
+        let deadline_us = *wait.deadline_us.get_or_insert(latest_us.min(wait.played_us + HURRY_US));
+        let left_us = deadline_us.saturating_sub(wait.played_us);
+        self.pace.catch_up(at.since(self.scene.now), left_us);
     }
 
     fn pace_without_topic(&mut self, played_us: u64) {
@@ -226,7 +275,7 @@ impl Lab {
             RecommendedSpeed::Steady if played_us <= AT_REST_US => {
                 self.pace.rest(self.session.scenario().network.longest_latency());
             }
-            tempo => self.pace.follow(tempo),
+            recommended => self.pace.follow(recommended),
         }
     }
 
