@@ -5,8 +5,11 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-use super::picture::{Picture, STATES, Scene};
-use crate::sim::Span;
+use super::picture::{Picture, Scene, state_word};
+use crate::sim::{ProcessState, Span};
+
+const STOPPED_STATES: [&str; 2] =
+    [state_word(ProcessState::Paused), state_word(ProcessState::Down)];
 
 /// Something in a picture, such as `n1.disk` or `'write A'`, and perhaps what it must show.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,47 +47,61 @@ impl Sign {
     pub const fn is_order(self) -> bool {
         !matches!(self, Sign::Equal | Sign::Unequal)
     }
+
+    fn spelling(self) -> &'static str {
+        SIGNS.iter().find(|(_, sign)| *sign == self).map_or("", |(spelling, _)| spelling)
+    }
 }
 
 /// Reads the number that a value starts with. A duration is in milliseconds.
 pub(super) fn number(value: &str) -> Option<f64> {
     let digits = value.split([' ', '%', '×', 'x', '/']).next()?.replace(',', "");
-    let spaced = digits.parse::<f64>().ok().map(|it| match value.rsplit_once(' ') {
-        Some((_, "s")) => it * 1e3,
-        Some((_, "us")) => it / 1e3,
-        _ => it,
-    });
-    spaced.or_else(|| Some(Span::parse(value).ok()?.0 as f64 / 1e3)).filter(|it| it.is_finite())
+    let number = match (digits.parse::<f64>(), value.rsplit_once(' ')) {
+        (Ok(seconds), Some((_, "s"))) => seconds * 1e3,
+        (Ok(microseconds), Some((_, "us"))) => microseconds / 1e3,
+        (Ok(number), _) => number,
+        // A duration may be written without a space, as in `250ms`.
+        (Err(_), _) => Span::parse(value).ok()?.0 as f64 / 1e3,
+    };
+    number.is_finite().then_some(number)
 }
 
-/// Splits a claim at its sign. One with spaces around it comes first, since a name may contain one.
+/// Splits a claim into its target, sign and value.
 fn split_at_sign(text: &str) -> Option<(&str, Sign, &str)> {
-    let spaced = SIGNS.into_iter().find_map(|(written, sign)| {
-        let (target, value) = text.split_once(&format!(" {written} "))?;
-        Some((target, sign, value))
-    });
-    spaced.or_else(|| {
-        let start = text.find('/').unwrap_or(0);
-        let at = start + text[start..].find(['=', '!', '<', '>', '≠', '≥', '≤'])?;
-        let signs = SIGNS.into_iter().filter(|it| text[at..].starts_with(it.0));
-        let (written, sign) = signs.max_by_key(|it| it.0.len())?;
-        Some((&text[..at], sign, &text[at + written.len()..]))
-    })
+    // A name may contain a sign, so prefer one with spaces around it.
+    for (spelling, sign) in SIGNS {
+        if let Some((target, value)) = text.split_once(&format!(" {spelling} ")) {
+            return Some((target, sign, value));
+        }
+    }
+
+    // Otherwise take the first sign after the name of the run, in its longest spelling.
+    let run_end = text.find('/').unwrap_or(0);
+    let sign_start = run_end + text[run_end..].find(['=', '!', '<', '>', '≠', '≥', '≤'])?;
+    let (target, test) = text.split_at(sign_start);
+    let (spelling, sign) = SIGNS
+        .into_iter()
+        .filter(|(spelling, _)| test.starts_with(spelling))
+        .max_by_key(|(spelling, _)| spelling.len())?;
+    Some((target, sign, &test[spelling.len()..]))
 }
 
 impl Claim {
     /// Reads claims such as `n1.role = leader; clients.failed > 0`.
     pub fn all(text: &str) -> Vec<Claim> {
-        let one = |text: &str| match split_at_sign(text) {
-            Some((target, sign, value)) if !text.ends_with('\'') && !text.contains("://") => {
-                Claim {
-                    target: target.trim().to_owned(),
-                    test: Some((sign, value.trim().to_owned())),
-                }
-            }
+        text.split(';').map(str::trim).map(Claim::parse).collect()
+    }
+
+    fn parse(text: &str) -> Claim {
+        // A sign within a quoted text or a URL is not a test.
+        let is_literal = text.ends_with('\'') || text.contains("://");
+        match split_at_sign(text) {
+            Some((target, sign, value)) if !is_literal => Claim {
+                target: target.trim().to_owned(),
+                test: Some((sign, value.trim().to_owned())),
+            },
             _ => Claim { target: text.to_owned(), test: None },
-        };
-        text.split(';').map(str::trim).map(one).collect()
+        }
     }
 
     pub(super) fn test(&self) -> Option<(Sign, &str)> {
@@ -93,9 +110,9 @@ impl Claim {
 
     /// Returns whether it claims that a node is crashed or paused.
     pub fn is_about_stopped_node(&self) -> bool {
-        let is_stopped =
-            |(sign, value): (Sign, &str)| sign == Sign::Equal && STATES[1..].contains(&value);
-        self.target.rsplit('.').next() == Some("state") && self.test().is_some_and(is_stopped)
+        let is_about_state = self.target.rsplit('.').next() == Some("state");
+        let Some((Sign::Equal, wanted)) = self.test() else { return false };
+        is_about_state && STOPPED_STATES.contains(&wanted)
     }
 
     pub const fn has_test(&self) -> bool {
@@ -104,9 +121,9 @@ impl Claim {
 
     /// Returns whether the value exists and passes the test, if there is one.
     pub fn accepts(&self, value: Option<&str>) -> bool {
-        let (Some(value), Some((sign, wanted))) = (value, &self.test) else {
-            return value.is_some();
-        };
+        let Some(value) = value else { return false };
+        let Some((sign, wanted)) = self.test() else { return true };
+
         let order = || number(value)?.partial_cmp(&number(wanted)?);
         match sign {
             Sign::Equal => value == wanted,
@@ -120,12 +137,16 @@ impl Claim {
 
     /// Returns whether the claim holds with today's names, and whether with those of 0.4.0.
     pub fn readings(&self, picture: &Picture) -> [bool; 2] {
-        [Scene::value, Scene::former_value].map(|value| {
-            let values =
-                picture.scenes.iter().filter_map(|it| Some(value(it, it.own(&self.target)?)));
-            let mut values = values.peekable();
-            values.peek().is_some() && values.all(|it| self.accepts(it.as_deref()))
-        })
+        [self.holds_with(picture, Scene::value), self.holds_with(picture, Scene::former_value)]
+    }
+
+    /// Returns whether the claim is about at least one run, and holds in each of them.
+    fn holds_with(&self, picture: &Picture, value_of: fn(&Scene, &str) -> Option<String>) -> bool {
+        let mut scenes = picture.scenes_about(&self.target).peekable();
+        if scenes.peek().is_none() {
+            return false;
+        }
+        scenes.all(|(scene, id)| self.accepts(value_of(scene, id).as_deref()))
     }
 
     pub fn holds(&self, picture: &Picture) -> bool {
@@ -134,7 +155,7 @@ impl Claim {
 
     pub(super) fn holds_in(&self, scene: &Scene) -> bool {
         let values = [scene.value(&self.target), scene.former_value(&self.target)];
-        values.iter().any(|it| self.accepts(it.as_deref()))
+        values.iter().any(|value| self.accepts(value.as_deref()))
     }
 }
 
@@ -142,6 +163,6 @@ impl fmt::Display for Claim {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.target)?;
         let Some((sign, value)) = &self.test else { return Ok(()) };
-        write!(f, " {} {value}", SIGNS.iter().find(|it| it.1 == *sign).map_or("", |it| it.0))
+        write!(f, " {} {value}", sign.spelling())
     }
 }

@@ -4,21 +4,29 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::claim::Claim;
 use super::format::{Member, Step};
-use super::picture::{Actor, Mark, Scene};
+use super::picture::{Actor, Mark, Row, Scene};
 use crate::lab::Session;
 use crate::oracles::{Signal, display_names};
 use crate::sim::FaultId;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Conditions {
-    /// The links of a chain that have occurred.
+    /// The links of `Step::chain` that have occurred.
     occurred: BTreeSet<(String, String)>,
     /// The nodes that each mark has been put on.
     marked: BTreeMap<String, BTreeSet<String>>,
 }
 
+/// Returns the name of a property, if the run has violated it.
 fn violated(session: &Session, property: &str) -> Option<&'static str> {
-    session.signals().filter_map(Signal::raised).map(|it| it.property).find(|it| *it == property)
+    let findings = session.signals().filter_map(Signal::raised);
+    findings.map(|finding| finding.property).find(|name| *name == property)
+}
+
+/// Returns what the step calls the violation of a property, if there has been one.
+fn violation_name(session: &Session, step: &Step, property: &str) -> Option<String> {
+    let usual_name = display_names::error_name(violated(session, property)?);
+    Some(step.names.get(property).map_or(usual_name, String::as_str).to_owned())
 }
 
 /// Returns the words in a condition such as `'vote granted'`.
@@ -26,26 +34,46 @@ pub(super) fn message_words(condition: &Claim) -> Option<&str> {
     condition.target.strip_prefix('\'')?.strip_suffix('\'')
 }
 
-fn meets(scene: &Scene, index: usize, condition: &Claim) -> bool {
-    let Some(words) = message_words(condition) else {
-        let value = scene.value(&format!("{}.{}", scene.actors[index].id, condition.target));
-        return condition.accepts(value.as_deref());
-    };
-    let mut rows = scene.rows.iter().flatten().filter(|it| it.label.contains(words));
-    rows.any(|row| row.to.iter().any(|it| it.1.is_none() && [row.from, it.0].contains(&index)))
+/// Returns whether the actor with this index meets a condition of a mark.
+fn meets(scene: &Scene, actor: usize, condition: &Claim) -> bool {
+    if let Some(words) = message_words(condition) {
+        let mut rows = scene.rows.iter().flatten();
+        return rows.any(|row| row.label.contains(words) && is_delivered_from_or_to(row, actor));
+    }
+    let value = scene.value(&format!("{}.{}", scene.actors[actor].id, condition.target));
+    condition.accepts(value.as_deref())
+}
+
+fn is_delivered_from_or_to(row: &Row, actor: usize) -> bool {
+    row.to.iter().any(|&(to, loss)| loss.is_none() && (row.from == actor || to == actor))
+}
+
+/// Returns whether a condition of a chain holds. One without a test names a fault or a property.
+fn holds(
+    condition: &Claim,
+    session: &Session,
+    faults: &[(String, FaultId)],
+    scene: &Scene,
+) -> bool {
+    if condition.has_test() {
+        return condition.holds_in(scene);
+    }
+    let is_injected = faults.iter().any(|(name, _)| *name == condition.target);
+    is_injected || violated(session, &condition.target).is_some()
 }
 
 /// Gives the part that a claim is about the colour of a stage.
 fn colour(actors: &mut [Actor], claim: &Claim, stage: usize) {
     let Some((owner, part)) = claim.target.rsplit_once('.') else { return };
-    let lines = actors.iter_mut().filter(|it| it.id == owner).flat_map(|it| &mut it.lines);
-    for line in lines.filter(|it| it.id == part) {
-        line.stage = Some(stage);
+    for actor in actors.iter_mut().filter(|actor| actor.id == owner) {
+        for line in actor.lines.iter_mut().filter(|line| line.id == part) {
+            line.stage = Some(stage);
+        }
     }
 }
 
 impl Conditions {
-    /// Adds the step's chain to a scene.
+    /// Adds the step's chain to a scene. It comes from the cast's `Chain` or from the field `chain`.
     pub fn add_chain(
         &mut self,
         session: &Session,
@@ -54,47 +82,51 @@ impl Conditions {
         scene: &mut Scene,
     ) {
         for member in &step.cast {
-            let Member::Chain { error, failure } = member else { continue };
-            let found = |property: &String| {
-                let name = display_names::error_name(violated(session, property)?);
-                Some(step.names.get(property).map_or(name, String::as_str).to_owned())
-            };
-            scene.chain =
-                Some([faults.first().map(|it| it.0.clone()), found(error), found(failure)]);
+            if let Member::Chain { error, failure } = member {
+                scene.chain = Some([
+                    faults.first().map(|(name, _)| name.clone()),
+                    violation_name(session, step, error),
+                    violation_name(session, step, failure),
+                ]);
+            }
         }
+
         for (stage, link) in step.chain.iter().enumerate() {
-            let (claims, chain) = (Claim::all(&link.1), scene.chain.get_or_insert_default());
+            let chain = scene.chain.get_or_insert_default();
             // A stage needs the one before it.
             if stage > 0 && chain[stage - 1].is_none() {
                 break;
             }
-            let holds = |it: &Claim| match &it.target {
-                _ if it.has_test() => it.holds_in(scene),
-                name => faults.iter().any(|it| it.0 == *name) || violated(session, name).is_some(),
-            };
-            if claims.iter().all(holds) {
+
+            let (name, conditions) = link;
+            let claims = Claim::all(conditions);
+            if claims.iter().all(|claim| holds(claim, session, faults, scene)) {
                 self.occurred.insert(link.clone());
                 if let Some(last) = claims.last() {
                     colour(&mut scene.actors, last, stage);
                 }
             }
-            scene.chain.get_or_insert_default()[stage] =
-                self.occurred.contains(link).then(|| link.0.clone());
+
+            let has_occurred = self.occurred.contains(link);
+            scene.chain.get_or_insert_default()[stage] = has_occurred.then(|| name.clone());
         }
     }
 
-    /// Adds the step's marks to a scene.
+    /// Adds the step's marks to a scene. A node keeps a mark once it has met one of the conditions.
     pub fn add_marks(&mut self, step: &Step, scene: &mut Scene) {
         for member in &step.cast {
             let Member::Mark(label, conditions) = member else { continue };
-            let (conditions, marked) =
-                (Claim::all(conditions), self.marked.entry(label.clone()).or_default());
+            let claims = Claim::all(conditions);
+            let marked = self.marked.entry(label.clone()).or_default();
+
             let mut nodes = Vec::new();
             for (index, actor) in scene.actors.iter().enumerate() {
-                if actor.node().is_some() && conditions.iter().any(|it| meets(scene, index, it)) {
+                if actor.node().is_some() && claims.iter().any(|claim| meets(scene, index, claim)) {
                     marked.insert(actor.id.clone());
                 }
-                nodes.extend(marked.contains(&actor.id).then_some(index));
+                if marked.contains(&actor.id) {
+                    nodes.push(index);
+                }
             }
             scene.marks.push(Mark { label: label.clone(), nodes });
         }

@@ -1,49 +1,77 @@
 //! A picture in words.
 
-use super::picture::{Actor, Line, Mark, Picture, Row, STAGES, Scene, state_word};
-use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
+use super::picture::{Actor, Picture, Row, STAGES, Scene, state_word};
 use crate::sim::ProcessState;
+
+/// Describes an actor's state and parts, unless it is running and shows no value.
+fn describe_actor(actor: &Actor) -> Option<String> {
+    let mut facts = Vec::new();
+    if actor.state != ProcessState::Up {
+        facts.push(state_word(actor.state).to_owned());
+    }
+    for line in &actor.lines {
+        if !line.value().is_empty() {
+            facts.push(line.text());
+        }
+    }
+
+    if facts.is_empty() {
+        return None;
+    }
+    Some(format!("{}: {}.", actor.name, facts.join(", ")))
+}
 
 impl Scene {
     /// Puts the scene into words, for a screen reader or a handout.
     fn describe(&self) -> String {
-        let actor = |it: &Actor| {
-            let state = (it.state != ProcessState::Up).then(|| state_word(it.state).to_owned());
-            let parts = it.lines.iter().filter(|it| !it.value().is_empty()).map(Line::text);
-            let all: Vec<_> = state.into_iter().chain(parts).collect();
-            (!all.is_empty()).then(|| format!("{}: {}.", it.name, all.join(", ")))
-        };
-        let row = |it: &Row| {
-            let end = |(to, loss): &(usize, Option<DropPoint>)| {
-                format!(
-                    " to {}{}",
-                    self.actors[*to].name,
-                    if loss.is_some() { " (lost)" } else { "" }
-                )
-            };
-            let ends: String = it.to.iter().map(end).collect();
-            format!("{}: {}{ends}.", self.actors[it.from].name, it.label)
-        };
-        let rate =
-            |(name, counts): &(&str, Vec<u64>)| Some(format!("{name} {}/s.", counts.last()?));
-        let stages = self.chain.iter().flatten().zip(STAGES);
-        let mark = |it: &Mark| {
-            (!it.nodes.is_empty()).then(|| format!("{}: {}.", it.label, self.marked(it)))
-        };
-        // A changed part is told with its owner.
-        let is_told = |it: &&Row| it.is_new && (it.part.is_none() || !it.to.is_empty());
-        let title = (!self.title.is_empty()).then(|| format!("Run \"{}\".", self.title));
-        let all = title
-            .into_iter()
-            .chain(self.models.iter().map(|(model, note)| format!("{}: {note}.", model.name())))
-            .chain(self.rows.iter().flatten().filter(is_told).map(row))
-            .chain(self.actors.iter().filter_map(actor))
-            .chain(self.marks.iter().filter_map(mark))
-            .chain(self.chart.iter().flat_map(|it| &it.series).filter_map(rate))
-            .chain(
-                stages.filter_map(|(name, stage)| Some(format!("{stage}: {}.", name.as_ref()?))),
-            );
-        all.collect::<Vec<_>>().join(" ")
+        let mut sentences = Vec::new();
+        if !self.title.is_empty() {
+            sentences.push(format!("Run \"{}\".", self.title));
+        }
+        for (model, note) in &self.models {
+            sentences.push(format!("{}: {note}.", model.name()));
+        }
+        for row in self.rows.iter().flatten() {
+            // A changed part is described with its actor.
+            let is_changed_part = row.part.is_some() && row.to.is_empty();
+            if row.is_new && !is_changed_part {
+                sentences.push(self.describe_row(row));
+            }
+        }
+        sentences.extend(self.actors.iter().filter_map(describe_actor));
+        for mark in &self.marks {
+            if !mark.nodes.is_empty() {
+                sentences.push(format!("{}: {}.", mark.label, self.marked(mark)));
+            }
+        }
+        if let Some(chart) = &self.chart {
+            for (name, counts) in &chart.series {
+                if let Some(rate) = counts.last() {
+                    sentences.push(format!("{name} {rate}/s."));
+                }
+            }
+        }
+        if let Some(chain) = &self.chain {
+            for (stage, name) in STAGES.iter().zip(chain) {
+                if let Some(name) = name {
+                    sentences.push(format!("{stage}: {name}."));
+                }
+            }
+        }
+        sentences.join(" ")
+    }
+
+    /// Describes a message or an event: `n1: heartbeat to n2 to n3 (lost).`
+    fn describe_row(&self, row: &Row) -> String {
+        let mut receivers = String::new();
+        for (to, loss) in &row.to {
+            receivers.push_str(" to ");
+            receivers.push_str(&self.actors[*to].name);
+            if loss.is_some() {
+                receivers.push_str(" (lost)");
+            }
+        }
+        format!("{}: {}{receivers}.", self.actors[row.from].name, row.label)
     }
 }
 

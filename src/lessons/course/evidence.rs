@@ -1,6 +1,6 @@
 //! Tests what a text points at and claims against a picture's data, whatever is drawn of it.
 
-use super::claim::Claim;
+use super::claim::{Claim, Sign};
 use super::markup::Phrase;
 use super::picture::{Picture, STAGES, Scene};
 use super::values::Range;
@@ -12,152 +12,236 @@ use crate::lab::parse::translate_ron_errors::did_you_mean;
 use crate::sim::script::spelling::without_full_stop;
 use crate::sim::{Address, ProcessState};
 
-/// Lists each run that a target is about, with the rest of the target.
-fn scenes<'a>(picture: &'a Picture, target: &'a str) -> impl Iterator<Item = (&'a Scene, &'a str)> {
-    picture.scenes.iter().filter_map(move |scene| Some((scene, scene.own(target)?)))
+/// Brackets that were not read as markup, but seem to be meant as a pointer.
+struct BrokenPointer {
+    problem: Problem,
+    /// Whether it claims anything false.
+    is_false: bool,
 }
 
 /// Returns whether a target is a text to look for, or the address of a link.
 fn is_text(id: &str) -> bool {
-    id.starts_with('\'') && id.ends_with('\'') || id.contains("://")
+    let is_quoted = id.starts_with('\'') && id.ends_with('\'');
+    is_quoted || id.contains("://")
 }
 
 fn unknown_target(target: &str, picture: &Picture) -> Problem {
-    let Some((scene, id)) = scenes(picture, target).next() else {
-        let runs = picture.scenes.iter().map(|it| &*it.title).filter(|it| !it.is_empty());
-        let run = target.split('/').next().unwrap_or(target);
-        return unknown_name_error(&[], run, "the name of one of the step's `runs`", runs);
+    let Some((scene, id)) = picture.scenes_about(target).next() else {
+        return unknown_run(target, picture);
     };
-    let all = scene.targets();
-    let owner = id.rsplit_once('.').map(|it| format!("{}.", it.0)).unwrap_or_default();
-    let has_owner = all.iter().any(|it| it.starts_with(&owner));
-    let near = all.iter().map(String::as_str).filter(|it| !has_owner || it.starts_with(&owner));
-    let problem = unknown_name_error(&[], id, "something in the step's cast", near);
+
+    // If the picture has the actor, suggest only that actor's parts.
+    let targets = scene.targets();
+    let mut suggestions: Vec<&str> = targets.iter().map(String::as_str).collect();
+    if let Some((owner, _)) = id.rsplit_once('.') {
+        let prefix = format!("{owner}.");
+        if suggestions.iter().any(|known| known.starts_with(&prefix)) {
+            suggestions.retain(|known| known.starts_with(&prefix));
+        }
+    }
+
+    let problem = unknown_name_error(&[], id, "something in the step's cast", suggestions);
     Problem { message: format!("the picture has no `{id}`"), ..problem }
 }
 
-/// Finds a run, a target or a value in a claim that cannot exist, whatever happens in the run.
+fn unknown_run(target: &str, picture: &Picture) -> Problem {
+    let run = target.split('/').next().unwrap_or(target);
+    let titles = picture.scenes.iter().map(|scene| &*scene.title).filter(|title| !title.is_empty());
+    unknown_name_error(&[], run, "the name of one of the step's `runs`", titles)
+}
+
+/// Finds a run, a target or a value in a claim that cannot exist, whatever happens in the run. It is
+/// enough for the claim to make sense in one of the runs.
 pub(super) fn meaningless(claim: &Claim, picture: &Picture) -> Option<Problem> {
     let mut problem = None;
-    for (scene, id) in scenes(picture, &claim.target) {
-        let is_crashed = |owner: &str| {
-            scene.actors.iter().any(|it| it.id == owner && it.state == ProcessState::Down)
-        };
-        let (Some(values), Some((sign, wanted))) = (scene.values(id), claim.test()) else {
-            // A crashed node may have lost the part.
-            let may_exist = scene.targets().iter().any(|it| it == id)
-                || id.rsplit_once('.').is_some_and(|it| is_crashed(it.0) && claim.has_test());
-            if may_exist || is_text(id) {
+    for (scene, id) in picture.scenes_about(&claim.target) {
+        if let Some(values) = scene.values(id)
+            && let Some((sign, wanted)) = claim.test()
+        {
+            let shown = scene.value(id).filter(|value| !value.is_empty());
+            let range = Range { values, vocabulary: &scene.vocabulary, shown: shown.as_deref() };
+            let is_possible =
+                if sign.is_order() { range.has_bound(wanted) } else { range.contains(wanted) };
+            if is_possible {
                 return None;
             }
-            continue;
-        };
-        let shown = scene.value(id).filter(|it| !it.is_empty());
-        let range = Range { values, vocabulary: &scene.vocabulary, shown: shown.as_deref() };
-        let (is_possible, relation) = if sign.is_order() {
-            (range.has_bound(wanted), "cannot be compared with")
-        } else {
-            (range.contains(wanted), "can never be")
-        };
-        if is_possible {
+            problem = Some(impossible_value(id, sign, wanted, range));
+        } else if is_text(id) || may_exist(claim, scene, id) {
             return None;
         }
-        let message = format!("`{id}` {relation} `{wanted}`");
-        let help = did_you_mean(wanted, &range.names()).filter(|it| !it.contains(['#', '@', '$']));
-        problem = Some(Problem { help, ..Problem::at(&[], message, range.describe()) });
     }
-    problem.or_else(|| (!is_text(&claim.target)).then(|| unknown_target(&claim.target, picture)))
+
+    if problem.is_none() && !is_text(&claim.target) {
+        return Some(unknown_target(&claim.target, picture));
+    }
+    problem
+}
+
+/// Returns whether the scene has a claim's target, or may have lost it when its node crashed.
+fn may_exist(claim: &Claim, scene: &Scene, id: &str) -> bool {
+    if scene.has_target(id) {
+        return true;
+    }
+    let Some((owner, _)) = id.rsplit_once('.') else { return false };
+    let is_owner_down =
+        scene.actors.iter().any(|actor| actor.id == owner && actor.state == ProcessState::Down);
+    is_owner_down && claim.has_test()
+}
+
+fn impossible_value(id: &str, sign: Sign, wanted: &str, range: Range<'_>) -> Problem {
+    let relation = if sign.is_order() { "cannot be compared with" } else { "can never be" };
+    let message = format!("`{id}` {relation} `{wanted}`");
+    // A form such as `n#` is not a value that the author could write.
+    let help = did_you_mean(wanted, &range.names()).filter(|help| !help.contains(['#', '@', '$']));
+    Problem { help, ..Problem::at(&[], message, range.describe()) }
 }
 
 fn false_claim(claim: &Claim, picture: &Picture) -> Option<Problem> {
     let message = if claim.has_test() {
-        let shown = picture
-            .values(&claim.target)
-            .map(|it| it.map_or_else(|| "nothing".to_owned(), |it| format!("`{it}`")));
-        let shown = english::list(shown, "and");
-        (!claim.holds(picture)).then(|| format!("`{claim}` is not true: the picture has {shown}"))
+        failed_test(claim, picture)?
     } else {
-        let is_absent = |(scene, id): &(&Scene, &str)| {
-            !is_text(id) && !scene.targets().iter().any(|it| it == id)
-                || STAGES.contains(id) && scene.chain.is_some() && scene.value(id).is_none()
-        };
-        let (scene, id) = scenes(picture, &claim.target).find(is_absent)?;
-        let run = if scene.title.is_empty() { "the picture" } else { &scene.title };
-        Some(format!("{run} has no `{id}` at this point"))
+        absent_target(claim, picture)?
     };
-    Some(Problem::at(&[], message?, "what the run shows"))
+    Some(Problem::at(&[], message, "what the run shows"))
+}
+
+/// Says what the picture shows instead, if a claim's test fails.
+fn failed_test(claim: &Claim, picture: &Picture) -> Option<String> {
+    if claim.holds(picture) {
+        return None;
+    }
+    let values = picture.values(&claim.target).map(|value| match value {
+        Some(value) => format!("`{value}`"),
+        None => "nothing".to_owned(),
+    });
+    Some(format!("`{claim}` is not true: the picture has {}", english::list(values, "and")))
+}
+
+/// Names the first run that lacks a claim's target.
+fn absent_target(claim: &Claim, picture: &Picture) -> Option<String> {
+    let (scene, id) =
+        picture.scenes_about(&claim.target).find(|(scene, id)| is_absent(scene, id))?;
+    let run = if scene.title.is_empty() { "the picture" } else { &scene.title };
+    Some(format!("{run} has no `{id}` at this point"))
+}
+
+fn is_absent(scene: &Scene, id: &str) -> bool {
+    let is_unknown = !is_text(id) && !scene.has_target(id);
+    let is_future_stage =
+        STAGES.contains(&id) && scene.chain.is_some() && scene.value(id).is_none();
+    is_unknown || is_future_stage
 }
 
 /// Returns whether a text in brackets was meant as a target, and is not prose.
 pub(super) fn is_target(target: &str, picture: &Picture) -> bool {
-    let id = target.split_once('/').map_or(target, |it| it.1);
-    let is_member =
-        |id: &str| picture.scenes.iter().flat_map(|it| &it.actors).any(|it| it.id == id);
+    let id = target.split_once('/').map_or(target, |(_run, id)| id);
+    let is_actor = |id: &str| picture.scenes.iter().any(|scene| scene.find_actor(id).is_some());
+
     if let Some((owner, part)) = id.rsplit_once('.') {
         let is_address = owner.starts_with(char::is_alphabetic) && owner.parse::<Address>().is_ok();
-        let is_owner = is_address || ["store", "clients", "chart"].contains(&owner);
-        return (is_owner || is_member(owner)) && part.starts_with(char::is_alphabetic);
+        let is_owner =
+            is_address || ["store", "clients", "chart"].contains(&owner) || is_actor(owner);
+        return is_owner && part.starts_with(char::is_alphabetic);
     }
-    let mut rows = picture.scenes.iter().flat_map(|it| it.rows.iter().flatten());
-    is_member(id)
-        || STAGES.contains(&id) && picture.scenes.iter().any(|it| it.chain.is_some())
-        || is_text(id) && rows.any(|it| it.label.contains(id.trim_matches('\'')))
+
+    let is_stage = STAGES.contains(&id) && picture.scenes.iter().any(|scene| scene.chain.is_some());
+    let mut rows = picture.scenes.iter().flat_map(|scene| scene.rows.iter().flatten());
+    let is_label = is_text(id) && rows.any(|row| row.label.contains(id.trim_matches('\'')));
+    is_actor(id) || is_stage || is_label
 }
 
 /// Returns the text up to the bracket that closes an open one, if any does.
 fn until_closed(text: &str) -> Option<&str> {
     let mut depth = 1;
-    let end = text.find(|c| {
-        depth += i32::from("([{".contains(c)) - i32::from(")]}".contains(c));
-        depth == 0
-    })?;
-    Some(&text[..end])
+    for (index, character) in text.char_indices() {
+        match character {
+            '(' | '[' | '{' => depth += 1,
+            ')' | ']' | '}' => depth -= 1,
+            _ => {}
+        }
+        if depth == 0 {
+            return Some(&text[..index]);
+        }
+    }
+    None
 }
 
 /// Looks through the brackets that were not read as markup, for a pointer with a typo in it or a
-/// false claim. Each comes with whether it claims anything false.
-fn broken_pointers(phrase: &Phrase, picture: &Picture) -> Vec<(Problem, bool)> {
+/// false claim.
+fn broken_pointers(phrase: &Phrase, picture: &Picture) -> Vec<BrokenPointer> {
+    if !phrase.has_markup {
+        return Vec::new();
+    }
     let text: String = phrase.plain().chars().map(to_ascii).collect();
-    let brackets = text.match_indices(['(', '[', '{', ']']).filter(|_| phrase.has_markup);
-    let found = brackets.filter_map(|(at, bracket)| {
-        let (before, after) = (text[..at].trim_end(), &text[at + 1..]);
-        let inside = until_closed(after);
-        let claims = Claim::all(inside.unwrap_or(after));
-        let first = claims.first()?;
-        let target = match inside {
-            None if !first.has_test() => without_full_stop(first.target.split(' ').next()?),
-            _ => &first.target,
-        };
-        let follows_words = match bracket {
-            "(" => before.ends_with(']') || before.rfind('[') > before.rfind(']'),
-            "[" => before.ends_with([']', ')']),
-            "]" => inside.is_some() && first.has_test(),
-            _ => true,
-        };
-        if follows_words && is_target(target, picture) {
-            let message = format!("the pointer at `{target}` is broken, so it is shown as text");
-            let expected = "`[words](target)` with nothing between `]` and `(`, or `{target}`";
-            let is_false = claims.iter().any(|it| it.has_test() && !it.holds(picture));
-            return Some((Problem::at(&[], message, expected), is_false));
-        }
-        let tested = claims.iter().filter(|it| it.has_test() && bracket != "]");
-        let mut tested = tested.filter(|it| picture.values(&it.target).any(|it| it.is_some()));
-        tested
-            .find_map(|it| false_claim(it, picture).filter(|_| meaningless(it, picture).is_none()))
-            .map(|it| (it, true))
-    });
-    found.collect()
+    text.match_indices(['(', '[', '{', ']'])
+        .filter_map(|(index, bracket)| {
+            broken_pointer(text[..index].trim_end(), bracket, &text[index + 1..], picture)
+        })
+        .collect()
+}
+
+/// Checks one bracket, given the text on either side of it.
+fn broken_pointer(
+    before: &str,
+    bracket: &str,
+    after: &str,
+    picture: &Picture,
+) -> Option<BrokenPointer> {
+    let inside = until_closed(after);
+    let is_closed = inside.is_some();
+    let claims = Claim::all(inside.unwrap_or(after));
+    let first = claims.first()?;
+    let target = if is_closed || first.has_test() {
+        &first.target
+    } else {
+        // Nothing marks the end of the target, so take one word.
+        without_full_stop(first.target.split(' ').next()?)
+    };
+
+    let looks_like_pointer = match bracket {
+        // `[words] (target)` or `[words(target)`
+        "(" => before.ends_with(']') || before.rfind('[') > before.rfind(']'),
+        // `[words][target]` or `(words)[target]`
+        "[" => before.ends_with([']', ')']),
+        // `[words]target = value)`
+        "]" => is_closed && first.has_test(),
+        _ => true,
+    };
+    if looks_like_pointer && is_target(target, picture) {
+        let message = format!("the pointer at `{target}` is broken, so it is shown as text");
+        let expected = "`[words](target)` with nothing between `]` and `(`, or `{target}`";
+        let is_false = claims.iter().any(|claim| claim.has_test() && !claim.holds(picture));
+        return Some(BrokenPointer { problem: Problem::at(&[], message, expected), is_false });
+    }
+
+    if bracket == "]" {
+        return None;
+    }
+    let problem = claims.iter().find_map(|claim| false_claim_in_prose(claim, picture))?;
+    Some(BrokenPointer { problem, is_false: true })
+}
+
+/// Like `false_claim`, but ignores anything except a meaningful test of a value in the picture.
+fn false_claim_in_prose(claim: &Claim, picture: &Picture) -> Option<Problem> {
+    let tests_shown_value =
+        claim.has_test() && picture.values(&claim.target).any(|value| value.is_some());
+    if !tests_shown_value || meaningless(claim, picture).is_some() {
+        return None;
+    }
+    false_claim(claim, picture)
 }
 
 /// Returns whether a claim holds only because its value is impossible. One that merely has the wrong
 /// case, as `!= Leader` has for a leader, is false.
 fn is_vacuous(claim: &Claim, picture: &Picture) -> bool {
-    let Some((_, wanted)) = claim.test().filter(|it| !it.0.is_order()) else { return false };
-    let differs =
-        |shown: Option<_>| shown.is_some_and(|it: String| !it.eq_ignore_ascii_case(wanted));
-    claim.holds(picture)
-        && picture.values(&claim.target).all(differs)
-        && meaningless(claim, picture).is_some()
+    let Some((sign, wanted)) = claim.test() else { return false };
+    if sign.is_order() || !claim.holds(picture) {
+        return false;
+    }
+    let differs_beyond_case = picture
+        .values(&claim.target)
+        .all(|value| value.is_some_and(|value| !value.eq_ignore_ascii_case(wanted)));
+    differs_beyond_case && meaningless(claim, picture).is_some()
 }
 
 /// Lists the parts of a phrase that refer to nothing, and the claims that fail `test`.
@@ -166,13 +250,20 @@ fn problems(
     picture: &Picture,
     test: fn(&Claim, &Picture) -> Option<Problem>,
 ) -> Vec<Problem> {
-    let broken = broken_pointers(phrase, picture).into_iter().find(|it| it.1).map(|it| it.0);
-    let missing = phrase.missing.iter().map(|id| unknown_target(id, picture));
-    let claims = phrase.pointers.iter().flatten();
-    let wrong = claims
-        .filter(|it| !is_vacuous(it, picture))
-        .filter_map(|it| meaningless(it, picture).or_else(|| test(it, picture)));
-    broken.into_iter().chain(missing).chain(wrong).collect()
+    let mut problems = Vec::new();
+    let broken = broken_pointers(phrase, picture);
+    if let Some(pointer) = broken.into_iter().find(|pointer| pointer.is_false) {
+        problems.push(pointer.problem);
+    }
+    for id in &phrase.missing {
+        problems.push(unknown_target(id, picture));
+    }
+    for claim in phrase.pointers.iter().flatten() {
+        if !is_vacuous(claim, picture) {
+            problems.extend(meaningless(claim, picture).or_else(|| test(claim, picture)));
+        }
+    }
+    problems
 }
 
 /// Finds the first part of a phrase that refers to nothing. Its claims may be false.
@@ -182,26 +273,37 @@ pub(crate) fn unfounded(phrase: &Phrase, picture: &Picture) -> Option<Problem> {
 
 /// Lists the pointers, claims and values of a phrase that the picture does not bear out.
 pub(super) fn all_untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) -> Vec<Problem> {
-    problems(phrase, picture, false_claim).into_iter().map(|it| it.under(path)).collect()
+    problems(phrase, picture, false_claim).into_iter().map(|problem| problem.under(path)).collect()
 }
 
 /// Lists the brackets that may be a broken pointer, the claims that cannot fail, and those that hold
 /// only with the letters that tables had up to 0.4.0.
 pub(crate) fn doubtful(phrase: &Phrase, picture: &Picture) -> Vec<Problem> {
-    let claims =
-        phrase.pointers.iter().flatten().filter(|it| it.readings(picture) == [false, true]);
-    let problem = |claim: &Claim| {
-        let shown = picture.values(&claim.target).flatten().collect::<Vec<_>>().join("` and `");
-        let message = format!("`{claim}` uses a former name: the picture now has `{shown}`");
-        Problem::at(&[], message, "the name that the picture shows")
-    };
-    let broken = broken_pointers(phrase, picture).into_iter().find(|it| !it.1);
-    let vacuous = phrase.pointers.iter().flatten().filter(|it| is_vacuous(it, picture));
-    claims
-        .map(problem)
-        .chain(broken.map(|it| it.0))
-        .chain(vacuous.filter_map(|it| meaningless(it, picture)))
-        .collect()
+    let mut problems = Vec::new();
+    for claim in phrase.pointers.iter().flatten() {
+        problems.extend(former_name(claim, picture));
+    }
+    let broken = broken_pointers(phrase, picture);
+    if let Some(pointer) = broken.into_iter().find(|pointer| !pointer.is_false) {
+        problems.push(pointer.problem);
+    }
+    for claim in phrase.pointers.iter().flatten() {
+        if is_vacuous(claim, picture) {
+            problems.extend(meaningless(claim, picture));
+        }
+    }
+    problems
+}
+
+/// Reports a claim that holds only with the names of 0.4.0.
+fn former_name(claim: &Claim, picture: &Picture) -> Option<Problem> {
+    let [holds_today, held_formerly] = claim.readings(picture);
+    if holds_today || !held_formerly {
+        return None;
+    }
+    let shown = picture.values(&claim.target).flatten().collect::<Vec<_>>().join("` and `");
+    let message = format!("`{claim}` uses a former name: the picture now has `{shown}`");
+    Some(Problem::at(&[], message, "the name that the picture shows"))
 }
 
 pub(crate) fn untrue(phrase: &Phrase, picture: &Picture, path: &[PathStep]) -> Option<Problem> {

@@ -1,7 +1,7 @@
 //! The heartbeats of one node over time, as its failure detector sees them.
 
 use super::format::Reading;
-use super::picture::{Actor, Line};
+use super::picture::{Actor, ERROR_STAGE, Line};
 use super::values::Values;
 use crate::lab::Session;
 use crate::lab::session::diagram::{Body, Cell};
@@ -37,16 +37,17 @@ pub(crate) struct Timeline {
 
 /// Returns the last value that was set by `at`.
 fn latest<T: Copy>(changes: &[(Instant, T)], at: Instant) -> Option<T> {
-    changes.iter().rfind(|it| it.0 <= at).map(|it| it.1)
+    changes.iter().rfind(|(since, _)| *since <= at).map(|(_, value)| *value)
 }
 
 impl Timeline {
     pub fn last_arrival(&self, at: Instant) -> Instant {
-        self.arrivals.iter().rfind(|it| **it <= at).copied().unwrap_or(Instant::ZERO)
+        self.arrivals.iter().rfind(|arrival| **arrival <= at).copied().unwrap_or(Instant::ZERO)
     }
 
     pub fn timeout(&self, at: Instant) -> Option<Span> {
-        latest(&self.timeouts, at).or(self.timeouts.first().map(|it| it.1))
+        let first = self.timeouts.first().map(|(_, timeout)| *timeout);
+        latest(&self.timeouts, at).or(first)
     }
 
     pub fn state(&self, at: Instant) -> ProcessState {
@@ -55,42 +56,77 @@ impl Timeline {
 
     /// Returns the time from the crash to the suspicion that it caused.
     fn noticed_after(&self) -> Option<Span> {
-        let (crash, _) = self.states.last().filter(|it| it.1 == ProcessState::Down)?;
-        Some(self.suspicions.iter().find(|it| it.0 >= *crash)?.0.since(*crash))
+        let &(crashed_at, ProcessState::Down) = self.states.last()? else { return None };
+        let (suspected_at, _) = self.suspicions.iter().find(|(at, _)| *at >= crashed_at)?;
+        Some(suspected_at.since(crashed_at))
     }
+
+    /// Removes what the step's readings do not show.
+    fn keep_only(&mut self, shows: &[Reading]) {
+        // The timeout explains when a crash was noticed, but would spoil a prediction of that.
+        let is_noticed = shows.contains(&Reading::Noticed) && self.noticed_after().is_some();
+        if !shows.contains(&Reading::Timeout) && !is_noticed {
+            self.timeouts.clear();
+        }
+        if !shows.contains(&Reading::Mistakes) && !shows.contains(&Reading::Noticed) {
+            self.suspicions.clear();
+        }
+        if !shows.contains(&Reading::Faults) {
+            self.faults.clear();
+            self.jumps.clear();
+        }
+    }
+}
+
+/// The position of a heartbeat among those of its sender.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct HeartbeatId {
+    incarnation: u64,
+    number: u64,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct HeartbeatLog {
     timeline: Timeline,
-    /// The life and the number of the newest heartbeat. The detector ignores older ones.
-    newest: [u64; 2],
+    /// The detector ignores heartbeats that are older than this one.
+    newest: HeartbeatId,
 }
 
 /// Returns the view of the first node that watches `subject`.
 pub(super) fn detection(session: &Session, subject: Address) -> Option<Detection> {
     match session.diagram_with_all_columns(&session.scene(), Some(subject))?.body {
-        Body::Curve(curve) => curve.detector.filter(|it| it.subject == subject),
+        Body::Curve(curve) => curve.detector.filter(|detection| detection.subject == subject),
         _ => None,
     }
 }
 
+fn duration_line(id: &str, label: &str, span: Option<Span>) -> Line {
+    let text = span.map(durations::span).unwrap_or_default();
+    Line { values: DURATION, ..Line::new(id, label, Cell::plain(text), 6) }
+}
+
 impl HeartbeatLog {
-    pub fn observe(&mut self, record: &Record, ends: &Detection) {
-        let (line, is_observer) = (&mut self.timeline, record.who == Some(ends.observer));
+    pub fn observe(&mut self, record: &Record, detection: &Detection) {
+        let timeline = &mut self.timeline;
+        let subject = detection.subject;
+        let is_at_observer = record.who == Some(detection.observer);
         match record.what {
-            EventKind::Delivered { from, detail } if is_observer && from == ends.subject => {
-                let [number, life, ..] = detail.values;
-                if [life, number] > self.newest {
-                    self.newest = [life, number];
-                    line.arrivals.push(record.at);
+            EventKind::Delivered { from, detail } if is_at_observer && from == subject => {
+                let [number, incarnation, ..] = detail.values;
+                let heartbeat = HeartbeatId { incarnation, number };
+                if heartbeat > self.newest {
+                    self.newest = heartbeat;
+                    timeline.arrivals.push(record.at);
                 }
             }
-            EventKind::Noted(ProtocolEvent::Suspects(it)) if is_observer && it == ends.subject => {
-                line.suspicions.push((record.at, line.state(record.at) != ProcessState::Down));
+            EventKind::Noted(ProtocolEvent::Suspects(node))
+                if is_at_observer && node == subject =>
+            {
+                let is_false = timeline.state(record.at) != ProcessState::Down;
+                timeline.suspicions.push((record.at, is_false));
             }
-            EventKind::Life(state) if record.who == Some(ends.subject) => {
-                line.states.push((record.at, state));
+            EventKind::Life(state) if record.who == Some(subject) => {
+                timeline.states.push((record.at, state));
             }
             _ => {}
         }
@@ -104,56 +140,61 @@ impl HeartbeatLog {
         shows: &[Reading],
         faults: &[(String, FaultId)],
     ) -> (Timeline, Actor) {
-        let line = &mut self.timeline;
-        let last = line.last_arrival(now);
-        line.faults.extend(faults.iter().skip(line.faults.len()).map(|it| (now, it.0.clone())));
-        if line.timeouts.last().is_none_or(|it| it.1 != detection.timeout) {
-            line.timeouts.push((last, detection.timeout));
-        }
-        let has_jumped = detection.silence > now.since(last) + detection.timeout;
-        if has_jumped && line.jumps.last().is_none_or(|it| it.0 < last) {
-            line.jumps.push((now, detection.silence));
-        }
-        let duration = |id, label, span: Option<Span>| {
-            let text = span.map(durations::span).unwrap_or_default();
-            Line { values: DURATION, ..Line::new(id, label, Cell::plain(text), 6) }
-        };
-        let reading = |it: &Reading| {
-            Some(match it {
-                Reading::Faults => return None,
-                Reading::Silence => duration("silence", "silent for", Some(now.since(last))),
-                Reading::Timeout => duration("timeout", "timeout", Some(detection.timeout)),
-                Reading::Noticed => {
-                    duration("noticed", "crash noticed after", line.noticed_after())
-                }
-                Reading::Phi => {
-                    let phi = Line::new("phi", "phi", Cell::plain(&detection.phi), 4);
-                    Line { values: Values::OneOf(&["#.#", "100 or more"]), ..phi }
-                }
-                Reading::Mistakes => {
-                    let count = line.suspicions.iter().filter(|it| it.1).count();
-                    let mistakes = Line::new("mistakes", "false suspicions", Cell::plain(count), 2);
-                    Line { stage: (count > 0).then_some(1), ..mistakes }
-                }
-            })
-        };
-        let detector = Actor::new("detector", shows.iter().filter_map(reading).collect());
-        let mut timeline = Timeline { now, ..line.clone() };
+        self.update(now, detection, faults);
+
+        let lines = shows.iter().filter_map(|reading| self.reading_line(*reading, now, detection));
+        let detector = Actor::new("detector", lines.collect());
+
+        let mut timeline = Timeline { now, ..self.timeline.clone() };
         if shows.contains(&Reading::Phi) {
             timeline.levels = detection.levels.into();
         }
-        // The timeout explains when a crash was noticed, but would spoil a prediction of that.
-        let is_noticed = shows.contains(&Reading::Noticed) && line.noticed_after().is_some();
-        if !shows.contains(&Reading::Timeout) && !is_noticed {
-            timeline.timeouts.clear();
-        }
-        if !shows.iter().any(|it| matches!(it, Reading::Mistakes | Reading::Noticed)) {
-            timeline.suspicions.clear();
-        }
-        if !shows.contains(&Reading::Faults) {
-            timeline.faults.clear();
-            timeline.jumps.clear();
-        }
+        timeline.keep_only(shows);
         (timeline, detector)
+    }
+
+    /// Records any new fault, change of the timeout or jump of the detector's clock.
+    fn update(&mut self, now: Instant, detection: &Detection, faults: &[(String, FaultId)]) {
+        let timeline = &mut self.timeline;
+        for (name, _) in faults.iter().skip(timeline.faults.len()) {
+            timeline.faults.push((now, name.clone()));
+        }
+
+        let last_arrival = timeline.last_arrival(now);
+        if timeline.timeouts.last().is_none_or(|(_, timeout)| *timeout != detection.timeout) {
+            timeline.timeouts.push((last_arrival, detection.timeout));
+        }
+
+        let has_jumped = detection.silence > now.since(last_arrival) + detection.timeout;
+        let is_new_silence = timeline.jumps.last().is_none_or(|(at, _)| *at < last_arrival);
+        if has_jumped && is_new_silence {
+            timeline.jumps.push((now, detection.silence));
+        }
+    }
+
+    /// Makes the detector's line for a reading. The faults are only drawn on the timeline.
+    fn reading_line(&self, reading: Reading, now: Instant, detection: &Detection) -> Option<Line> {
+        let timeline = &self.timeline;
+        let line = match reading {
+            Reading::Faults => return None,
+            Reading::Silence => {
+                let silence = now.since(timeline.last_arrival(now));
+                duration_line("silence", "silent for", Some(silence))
+            }
+            Reading::Timeout => duration_line("timeout", "timeout", Some(detection.timeout)),
+            Reading::Noticed => {
+                duration_line("noticed", "crash noticed after", timeline.noticed_after())
+            }
+            Reading::Phi => {
+                let phi = Line::new("phi", "phi", Cell::plain(&detection.phi), 4);
+                Line { values: Values::OneOf(&["#.#", "100 or more"]), ..phi }
+            }
+            Reading::Mistakes => {
+                let count = timeline.suspicions.iter().filter(|(_, is_false)| *is_false).count();
+                let mistakes = Line::new("mistakes", "false suspicions", Cell::plain(count), 2);
+                Line { stage: (count > 0).then_some(ERROR_STAGE), ..mistakes }
+            }
+        };
+        Some(line)
     }
 }

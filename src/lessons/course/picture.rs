@@ -1,7 +1,6 @@
 //! What a cast shows at one moment, as plain data.
 
 use std::collections::BTreeSet;
-
 use std::sync::Arc;
 
 use super::format::{Model, View};
@@ -16,9 +15,13 @@ use crate::lab::trace_queries::standing::Standing;
 use crate::sim::{Address, EventId, ProcessState, Span};
 
 pub(crate) const STAGES: [&str; 3] = ["fault", "error", "failure"];
+/// The index of `error` in `STAGES`.
+pub(super) const ERROR_STAGE: usize = 1;
+/// The index of `failure` in `STAGES`.
+pub(super) const FAILURE_STAGE: usize = 2;
 /// What the target of an incident's gauge starts with.
 pub(crate) const GAUGE: &str = "map.";
-pub(super) const STATES: [&str; 3] = [
+const STATES: [&str; 3] = [
     state_word(ProcessState::Up),
     state_word(ProcessState::Paused),
     state_word(ProcessState::Down),
@@ -85,8 +88,8 @@ impl Day {
     /// Returns the reading of a gauge, with its total if it has one.
     pub(super) fn gauge(&self, name: &str) -> Option<String> {
         self.run.incident.gauges.get(name)?;
-        let [value, total] =
-            ["", ".total"].map(|it| self.run.fill_template(&format!("{{{name}{it}}}")));
+        let value = self.run.fill_template(&format!("{{{name}}}"));
+        let total = self.run.fill_template(&format!("{{{name}.total}}"));
         Some(if total == "0" { value } else { format!("{value} of {total}") })
     }
 }
@@ -199,7 +202,12 @@ impl Actor {
     }
 
     pub fn node(&self) -> Option<Address> {
-        self.id.parse().ok().filter(|it: &Address| it.is_node())
+        let address: Address = self.id.parse().ok()?;
+        address.is_node().then_some(address)
+    }
+
+    fn find_line(&self, id: &str) -> Option<&Line> {
+        self.lines.iter().find(|line| line.id == id)
     }
 }
 
@@ -246,7 +254,11 @@ impl Line {
             Cell::Text(_, text) => text.clone(),
             Cell::Remaining(percent) => format!("{percent}%"),
             Cell::Votes { have, .. } => have.to_string(),
-            Cell::Log(entries) => entries.iter().filter(|it| it.1.is_some()).count().to_string(),
+            Cell::Log(entries) => entries
+                .iter()
+                .filter(|(_, is_committed)| is_committed.is_some())
+                .count()
+                .to_string(),
         }
     }
 
@@ -263,51 +275,83 @@ pub(crate) const fn state_word(state: ProcessState) -> &'static str {
     }
 }
 
+/// Keeps the first of each text, in order.
+fn without_duplicates(texts: Vec<String>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let mut unique = Vec::new();
+    for text in texts {
+        if seen.insert(text.clone()) {
+            unique.push(text);
+        }
+    }
+    unique
+}
+
 impl Scene {
     /// Returns the rest of `target`, unless it starts with the name of another run.
     pub fn own<'a>(&self, target: &'a str) -> Option<&'a str> {
-        let named = target.split_once('/').filter(|_| !target.starts_with('\''));
-        named.map_or(Some(target), |(run, rest)| (run == self.title).then_some(rest))
+        let is_quoted = target.starts_with('\'');
+        match target.split_once('/') {
+            Some((run, id)) if !is_quoted => (run == self.title).then_some(id),
+            _ => Some(target),
+        }
+    }
+
+    pub(super) fn find_actor(&self, id: &str) -> Option<&Actor> {
+        self.actors.iter().find(|actor| actor.id == id)
     }
 
     /// Lists the nodes that have a mark.
     pub(super) fn marked(&self, mark: &Mark) -> String {
-        mark.nodes.iter().map(|it| &*self.actors[*it].id).collect::<Vec<_>>().join(" ")
+        mark.nodes.iter().map(|index| &*self.actors[*index].id).collect::<Vec<_>>().join(" ")
     }
 
+    /// Returns what the scene shows for an id such as `n1.role`, `chart.served` or `failure`.
     pub fn value(&self, id: &str) -> Option<String> {
-        if let Some(mark) = self.marks.iter().find(|it| it.label == id) {
+        if let Some(mark) = self.marks.iter().find(|mark| mark.label == id) {
             return Some(self.marked(mark));
         }
         if let Some(measure) = self.measure(id) {
             return Some(measure);
         }
-        if let Some(stage) = STAGES.iter().position(|it| *it == id) {
-            return self.chain.as_ref()?[stage].clone();
+        if let Some(index) = STAGES.iter().position(|stage| *stage == id) {
+            return self.chain.as_ref()?[index].clone();
         }
-        let Some((who, part)) = id.rsplit_once('.') else {
-            return self.day.as_ref().filter(|_| id == "clock").map(Day::clock);
-        };
-        if let Some(chart) = self.chart.as_ref().filter(|_| who == "chart") {
-            let (_, counts) = chart.series.iter().find(|it| it.0 == part)?;
+        if id == "clock" {
+            return self.day.as_ref().map(Day::clock);
+        }
+
+        let (owner, part) = id.rsplit_once('.')?;
+        if owner == "chart"
+            && let Some(chart) = &self.chart
+        {
+            let (_, counts) = chart.series.iter().find(|(name, _)| *name == part)?;
             return Some(chart.latest(counts)?.to_string());
         }
-        let actor = self.actors.iter().find(|it| it.id == who)?;
-        let line = actor.lines.iter().find(|it| it.id == part).map(Line::value);
-        line.or_else(|| (part == "state").then(|| state_word(actor.state).to_owned()))
+
+        let actor = self.find_actor(owner)?;
+        match actor.find_line(part) {
+            Some(line) => Some(line.value()),
+            None if part == "state" => Some(state_word(actor.state).to_owned()),
+            None => None,
+        }
     }
 
     /// Returns what `value` returned up to 0.4.0, when each table had its own letters.
     pub(super) fn former_value(&self, id: &str) -> Option<String> {
-        let line = id.rsplit_once('.').and_then(|(who, part)| {
-            self.actors.iter().find(|it| it.id == who)?.lines.iter().find(|it| it.id == part)
-        });
-        line.and_then(|it| it.former_value.clone()).or_else(|| self.value(id))
+        if let Some((owner, part)) = id.rsplit_once('.')
+            && let Some(actor) = self.find_actor(owner)
+            && let Some(line) = actor.find_line(part)
+            && let Some(former_value) = &line.former_value
+        {
+            return Some(former_value.clone());
+        }
+        self.value(id)
     }
 
     /// Returns what `value` can ever return for this id, or `None` if the id has no value.
     pub(super) fn values(&self, id: &str) -> Option<Values> {
-        if self.marks.iter().any(|it| it.label == id) {
+        if self.marks.iter().any(|mark| mark.label == id) {
             return Some(Values::ListOf(&["n#"]));
         }
         if self.measure(id).is_some() {
@@ -315,56 +359,82 @@ impl Scene {
         }
         if STAGES.contains(&id) {
             let values = if id == STAGES[0] { Values::Fault } else { Values::Fixed };
-            return self.chain.as_ref().map(|_| values);
+            return self.chain.is_some().then_some(values);
         }
-        let Some((who, part)) = id.rsplit_once('.') else {
-            return self.value(id).map(|_| Values::Measure);
+
+        let Some((owner, part)) = id.rsplit_once('.') else {
+            return self.value(id).is_some().then_some(Values::Measure);
         };
-        if let Some(chart) = self.chart.as_ref().filter(|_| who == "chart") {
-            return chart.series.iter().any(|it| it.0 == part).then_some(Values::OneOf(&["#"]));
+        if owner == "chart"
+            && let Some(chart) = &self.chart
+        {
+            let has_series = chart.series.iter().any(|(name, _)| *name == part);
+            return has_series.then_some(Values::OneOf(&["#"]));
         }
-        let actor = self.actors.iter().find(|it| it.id == who)?;
-        let line = actor.lines.iter().find(|it| it.id == part).map(|it| it.values);
-        line.or((part == "state").then_some(Values::OneOf(&STATES)))
+
+        match self.find_actor(owner)?.find_line(part) {
+            Some(line) => Some(line.values),
+            None if part == "state" => Some(Values::OneOf(&STATES)),
+            None => None,
+        }
     }
 
-    /// Lists the ids that a text can point at. In a table, a part's id alone is its heading.
+    /// Lists the ids that a text can point at, each once.
     pub(super) fn targets(&self) -> Vec<String> {
-        let mut all = Vec::new();
+        let mut targets = Vec::new();
         for actor in &self.actors {
-            let parts = actor.lines.iter().map(|it| &*it.id).chain(["state"]);
-            all.push(actor.id.clone());
-            all.extend(parts.map(|it| format!("{}.{it}", actor.id)));
+            targets.push(actor.id.clone());
+            targets.extend(actor.lines.iter().map(|line| format!("{}.{}", actor.id, line.id)));
+            targets.push(format!("{}.state", actor.id));
         }
-        all.extend(self.chart.iter().flat_map(|it| &it.series).map(|it| format!("chart.{}", it.0)));
-        all.extend(self.chain.iter().flat_map(|_| STAGES).map(str::to_owned));
-        all.extend(self.marks.iter().map(|it| it.label.clone()));
-        all.extend(self.arrows().filter_map(|it| it.part.clone()));
-        all.extend(self.day.iter().map(|_| "clock".to_owned()));
-        all.extend(self.actors.iter().flat_map(|it| &it.lines).map(|it| it.id.clone()));
-        let mut seen = BTreeSet::new();
-        all.retain(|it| seen.insert(it.clone()));
-        all
+        if let Some(chart) = &self.chart {
+            targets.extend(chart.series.iter().map(|(name, _)| format!("chart.{name}")));
+        }
+        if self.chain.is_some() {
+            targets.extend(STAGES.map(str::to_owned));
+        }
+        targets.extend(self.marks.iter().map(|mark| mark.label.clone()));
+        targets.extend(self.arrows().filter_map(|arrow| arrow.part.clone()));
+        if self.day.is_some() {
+            targets.push("clock".to_owned());
+        }
+        // In a table, a part's id alone is its heading.
+        for actor in &self.actors {
+            targets.extend(actor.lines.iter().map(|line| line.id.clone()));
+        }
+        without_duplicates(targets)
+    }
+
+    pub(super) fn has_target(&self, id: &str) -> bool {
+        self.targets().iter().any(|target| target == id)
     }
 
     fn arrows(&self) -> impl Iterator<Item = &Row> {
-        self.rows.iter().flatten().filter(|it| !it.to.is_empty())
+        self.rows.iter().flatten().filter(|row| !row.to.is_empty())
     }
 
     /// Returns the rate of `web to api`, or the reading of the incident's gauge `map.routes`.
     fn measure(&self, id: &str) -> Option<String> {
-        let gauge = || self.day.as_ref()?.gauge(id.strip_prefix(GAUGE)?);
-        self.arrows()
-            .find(|it| it.part.as_deref() == Some(id))
-            .map(|it| it.label.clone())
-            .or_else(gauge)
+        if let Some(arrow) = self.arrows().find(|arrow| arrow.part.as_deref() == Some(id)) {
+            return Some(arrow.label.clone());
+        }
+        let gauge = id.strip_prefix(GAUGE)?;
+        self.day.as_ref()?.gauge(gauge)
     }
 }
 
 impl Picture {
+    /// Lists the scene of each run that `target` is about, with the target's id within that scene.
+    pub(super) fn scenes_about<'a>(
+        &'a self,
+        target: &'a str,
+    ) -> impl Iterator<Item = (&'a Scene, &'a str)> {
+        self.scenes.iter().filter_map(move |scene| Some((scene, scene.own(target)?)))
+    }
+
     /// Lists the value of `target` in each run that it is about.
     pub fn values<'a>(&'a self, target: &'a str) -> impl Iterator<Item = Option<String>> + 'a {
-        self.scenes.iter().filter_map(move |scene| Some(scene.value(scene.own(target)?)))
+        self.scenes_about(target).map(|(scene, id)| scene.value(id))
     }
 
     /// Returns the sample of the incident that the first run shows, if it shows one.

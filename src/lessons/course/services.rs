@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::format::Part;
-use super::picture::{Actor, Line, Row, Trouble};
+use super::picture::{Actor, FAILURE_STAGE, Line, Row, Trouble};
 use super::values::Values;
 use crate::lab::Session;
 use crate::lab::session::diagram::{Cell, Tone};
@@ -12,10 +12,11 @@ use crate::lab::trace_queries::exchanges::{self, End};
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::lab::trace_queries::service_traffic::{Flow, out_of_rotation};
 use crate::protocols::mesh::ServiceGraph;
-use crate::sim::{Address, EventKind, ProcessState, Record, Span, WorldSnapshot};
+use crate::sim::{Address, EventKind, Instant, ProcessState, Record, Span, WorldSnapshot};
 
-const BAR: usize = 10;
-const HEALTH: [&str; 2] = ["ready", "removed"];
+const BAR_WIDTH: usize = 10;
+const READY: &str = "ready";
+const REMOVED: &str = "removed";
 
 /// Counts the calls between single instances. A session counts only those between services.
 #[derive(Clone, Debug, Default)]
@@ -27,27 +28,46 @@ pub(super) struct Traffic {
 
 /// Lists the instances of the service `api`, or the one instance `api.1`.
 pub(super) fn instances(graph: &ServiceGraph, name: &str) -> Vec<Address> {
-    let single = graph.members().find(|it| it.1 == name).map(|it| vec![it.0]);
-    single.unwrap_or_else(|| graph.instances(name).collect())
+    match graph.members().find(|(_, instance_name)| instance_name == name) {
+        Some((instance, _)) => vec![instance],
+        None => graph.instances(name).collect(),
+    }
 }
 
 /// Lists every name that `instances` knows.
 pub(super) fn names(graph: &ServiceGraph) -> Vec<String> {
-    let services = graph.parts.iter().filter(|it| it.copies().count() > 1);
-    services.map(|it| it.name.clone()).chain(graph.members().map(|it| it.1)).collect()
+    let replicated = graph.parts.iter().filter(|service| service.copies().count() > 1);
+    let service_names = replicated.map(|service| service.name.clone());
+    let instance_names = graph.members().map(|(_, name)| name);
+    service_names.chain(instance_names).collect()
 }
 
 /// Gives each instance and each group of clients an index of its own.
-fn index(who: Address) -> usize {
-    2 * who.index() + usize::from(who.is_node())
+fn meter_index(address: Address) -> usize {
+    2 * address.index() + usize::from(address.is_node())
 }
 
 fn rate(calls: &CallStats, count: u32) -> String {
     format!("{:.0}/s", calls.per_second(count))
 }
 
-fn measure(label: &str, cell: Cell, width: usize) -> Line {
+fn measure_line(label: &str, cell: Cell, width: usize) -> Line {
     Line { values: Values::Measure, ..Line::new(label, label, cell, width) }
+}
+
+fn served_line(requests: &CallStats) -> Line {
+    measure_line("served", Cell::plain(rate(requests, requests.counts.succeeded)), 5)
+}
+
+fn failed_line(requests: &CallStats) -> Line {
+    let percent = requests.counts.failed_percent().unwrap_or(0.0);
+    let line = measure_line("failed", Cell::plain(format!("{percent:.0}%")), 4);
+    Line { stage: (percent > 0.0).then_some(FAILURE_STAGE), ..line }
+}
+
+/// Lists the link from each caller to each callee.
+fn links(callers: &[Address], callees: &[Address]) -> impl Iterator<Item = (Address, Address)> {
+    callers.iter().flat_map(move |caller| callees.iter().map(move |callee| (*caller, *callee)))
 }
 
 /// The state of a service graph at one moment.
@@ -58,52 +78,68 @@ pub(super) struct Graph<'a> {
 }
 
 impl Graph<'_> {
-    fn queue(&self, members: &[Address]) -> Vec<Line> {
-        let each = members.iter().filter_map(|it| Some(self.session.pressure(*it)?.queue));
-        let (used, places) = each.fold((0, 0), |all, it| (all.0 + it.0, all.1 + it.1));
-        let text = format!("{used} of {places}");
-        let width = 2 * places.to_string().len() + " of ".len();
-        let bar = Cell::Remaining((100 * used).div_ceil(places.max(1)).min(100));
-        vec![measure("queue", Cell::plain(text), width), Line::new("fill", "", bar, BAR)]
+    /// Shows how full the instances' queues are in total, in numbers and as a bar.
+    fn queue_lines(&self, members: &[Address]) -> Vec<Line> {
+        let mut queued = 0;
+        let mut capacity = 0;
+        for utilisation in members.iter().filter_map(|member| self.session.pressure(*member)) {
+            let (member_queued, member_capacity) = utilisation.queue;
+            queued += member_queued;
+            capacity += member_capacity;
+        }
+
+        let text = format!("{queued} of {capacity}");
+        let width = 2 * capacity.to_string().len() + " of ".len();
+        let percent = (100 * queued).div_ceil(capacity.max(1)).min(100);
+        vec![
+            measure_line("queue", Cell::plain(text), width),
+            Line::new("fill", "", Cell::Remaining(percent), BAR_WIDTH),
+        ]
+    }
+
+    /// Shows whether health checks have taken all of these instances out of rotation.
+    fn health_line(&self, members: &[Address], service: usize) -> Line {
+        let removed = out_of_rotation(self.session, self.scene, &self.flow, service);
+        let cell = if members.iter().all(|member| removed.contains(member)) {
+            Cell::of(Tone::Bad, REMOVED)
+        } else {
+            Cell::of(Tone::Plain, READY)
+        };
+        Line { values: Values::OneOf(&[READY, REMOVED]), ..Line::new("check", "", cell, 7) }
     }
 
     fn lines(&self, members: &[Address], part: &Part) -> Option<Vec<Line>> {
         let service = self.flow.part(*members.first()?)?;
-        let line = match (part, self.flow.requests.get(&service)) {
-            (Part::Served, Some(own)) => {
-                measure("served", Cell::plain(rate(own, own.counts.succeeded)), 5)
-            }
-            (Part::Failed, Some(own)) => {
-                let percent = own.counts.failed_percent().unwrap_or(0.0);
-                let line = measure("failed", Cell::plain(format!("{percent:.0}%")), 4);
-                Line { stage: (percent > 0.0).then_some(2), ..line }
-            }
-            (Part::Queue, None) => return Some(self.queue(members)),
-            (Part::Health, None) => {
-                let out = out_of_rotation(self.session, self.scene, &self.flow, service);
-                let is_out = members.iter().all(|it| out.contains(it));
-                let tone = if is_out { Tone::Bad } else { Tone::Plain };
-                let cell = Cell::of(tone, HEALTH[usize::from(is_out)]);
-                Line { values: Values::OneOf(&HEALTH), ..Line::new("check", "", cell, 7) }
-            }
-            _ => return None,
-        };
-        Some(vec![line])
+        // Only a group of clients has requests.
+        match (part, self.flow.requests.get(&service)) {
+            (Part::Served, Some(requests)) => Some(vec![served_line(requests)]),
+            (Part::Failed, Some(requests)) => Some(vec![failed_line(requests)]),
+            (Part::Queue, None) => Some(self.queue_lines(members)),
+            (Part::Health, None) => Some(vec![self.health_line(members, service)]),
+            _ => None,
+        }
+    }
+
+    /// Returns the state of these instances, if they are all in the same one.
+    fn common_state(&self, members: &[Address]) -> Option<ProcessState> {
+        let nodes = members.iter().filter(|member| member.is_node());
+        let mut states = nodes.map(|node| self.scene.nodes[node.index()].life);
+        let first = states.next()?;
+        states.all(|state| state == first).then_some(first)
     }
 
     pub fn actor(&self, name: &str, parts: &[Part]) -> Actor {
         let members = instances(&self.flow.layout, name);
-        let lines = parts.iter().filter_map(|it| self.lines(&members, it)).flatten();
-        let nodes = members.iter().filter(|it| it.is_node());
-        let mut states = nodes.map(|it| self.scene.nodes[it.index()].life);
-        let state = states.next().filter(|first| states.all(|it| it == *first));
-        Actor { state: state.unwrap_or(ProcessState::Up), ..Actor::new(name, lines.collect()) }
+        let lines = parts.iter().filter_map(|part| self.lines(&members, part)).flatten();
+        let state = self.common_state(&members).unwrap_or(ProcessState::Up);
+        Actor { state, ..Actor::new(name, lines.collect()) }
     }
 }
 
 impl Traffic {
     pub fn observe(&mut self, session: &Session, record: &Record) {
-        self.meter.observe(|it| Some(index(it)), record);
+        self.meter.observe(|address| Some(meter_index(address)), record);
+
         let (EventKind::Delivered { from, .. } | EventKind::Withheld { from, .. }) = record.what
         else {
             return;
@@ -115,35 +151,56 @@ impl Traffic {
         };
     }
 
-    /// Makes the arrow from one member to another, if the first depends on the second.
-    fn arrow(&self, graph: &Graph<'_>, actors: &[Actor], [from, to]: [usize; 2]) -> Option<Row> {
-        let layout = &graph.flow.layout;
-        let [callers, callees] = [from, to].map(|it| instances(layout, &actors[it].id));
-        layout.dependency(*callers.first()?, *callees.first()?)?;
-        let links = || callers.iter().flat_map(|one| callees.iter().map(|other| (*one, *other)));
-        let mut calls = CallStats::default();
-        for (caller, callee) in links() {
-            let edge = (index(caller), index(callee));
-            let own = self.meter.edge(edge, graph.session.clock(), Span::LONGEST);
-            calls.counts.add(&own.counts);
-            calls.period = calls.period.max(own.period);
+    /// Adds up the calls from any of the callers to any of the callees.
+    fn total_calls(&self, callers: &[Address], callees: &[Address], now: Instant) -> CallStats {
+        let mut total = CallStats::default();
+        for (caller, callee) in links(callers, callees) {
+            let edge = (meter_index(caller), meter_index(callee));
+            let calls = self.meter.edge(edge, now, Span::LONGEST);
+            total.counts.add(&calls.counts);
+            total.period = total.period.max(calls.period);
         }
-        let short = rate(&calls, calls.counts.sent);
+        total
+    }
+
+    /// Returns where the last link lost its latest message, if every link lost its latest one.
+    fn loss(&self, callers: &[Address], callees: &[Address]) -> Option<DropPoint> {
+        let losses = links(callers, callees).map(|link| self.lossy.get(&link).copied());
+        losses.reduce(Option::and).flatten()
+    }
+
+    /// Makes the arrow from one member to another, if the first depends on the second.
+    fn arrow(&self, graph: &Graph<'_>, actors: &[Actor], from: usize, to: usize) -> Option<Row> {
+        let layout = &graph.flow.layout;
+        let callers = instances(layout, &actors[from].id);
+        let callees = instances(layout, &actors[to].id);
+        layout.dependency(*callers.first()?, *callees.first()?)?;
+
+        let calls = self.total_calls(&callers, &callees, graph.session.clock());
+        let call_rate = rate(&calls, calls.counts.sent);
+        let loss = self.loss(&callers, &callees);
+        let mut arrow = Row {
+            short: Some(call_rate.clone()),
+            part: Some(format!("{} to {}", actors[from].id, actors[to].id)),
+            ..Row::new(from, vec![(to, loss)], call_rate)
+        };
+
         // An attempt that found no instance counts as a failure of the first, but was never sent.
         let is_failing = calls.counts.is_failing() && calls.per_second(calls.counts.sent) > 0.5;
-        let failed = calls.counts.failed_percent().filter(|_| is_failing);
-        let label = failed.map_or_else(|| short.clone(), |it| format!("{short}, {it:.0}% fail"));
-        let loss = links().map(|it| self.lossy.get(&it).copied()).reduce(Option::and).flatten();
-        Some(Row {
-            short: Some(short),
-            part: Some(format!("{} to {}", actors[from].id, actors[to].id)),
-            trouble: failed.map(|_| Trouble::Failing),
-            ..Row::new(from, vec![(to, loss)], label)
-        })
+        if is_failing && let Some(percent) = calls.counts.failed_percent() {
+            arrow.label = format!("{}, {percent:.0}% fail", arrow.label);
+            arrow.trouble = Some(Trouble::Failing);
+        }
+        Some(arrow)
     }
 
     pub fn arrows(&self, graph: &Graph<'_>, actors: &[Actor]) -> Vec<Row> {
-        let pairs = (0..actors.len()).flat_map(|from| (0..actors.len()).map(move |to| [from, to]));
-        pairs.filter_map(|ends| self.arrow(graph, actors, ends)).collect()
+        let mut arrows = Vec::new();
+        for from in 0..actors.len() {
+            for to in 0..actors.len() {
+                arrows.extend(self.arrow(graph, actors, from, to));
+            }
+        }
+        arrows
     }
 }

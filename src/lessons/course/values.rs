@@ -37,46 +37,66 @@ pub(crate) struct Vocabulary {
 
 impl Vocabulary {
     pub fn new(session: &Session, faults: Vec<String>) -> Vocabulary {
-        let (scenario, places) = (session.scenario(), locations_and_versions(session.scenario()));
+        let scenario = session.scenario();
+        let places = locations_and_versions(scenario);
         let words = &scenario.protocol.entry().words;
         Vocabulary {
             nodes: scenario.nodes,
-            roles: session.facts().roles.iter().map(|it| words.role(*it).to_owned()).collect(),
-            zones: places.iter().map(|it| it.zone.clone()).collect(),
-            versions: places.into_iter().map(|it| it.version).collect(),
+            roles: session.facts().roles.iter().map(|role| words.role(*role).to_owned()).collect(),
+            zones: places.iter().map(|place| place.zone.clone()).collect(),
+            versions: places.into_iter().map(|place| place.version).collect(),
             faults,
         }
     }
 }
 
 /// Returns the rest of a text that starts in the given form.
-fn strip<'a>(form: &str, text: &'a str) -> Option<&'a str> {
-    form.chars().try_fold(text, |text, wanted| match wanted {
-        '#' => text.strip_prefix('0').or_else(|| {
-            let rest = text.trim_start_matches(|c: char| c.is_ascii_digit());
-            (rest.len() < text.len()).then_some(rest)
-        }),
-        '@' => text.strip_prefix(|c: char| c.is_ascii_uppercase() || c == '?'),
-        '$' => {
-            let is_mark = |c: char| "*^".contains(c);
-            let is_numbered = text.starts_with(|c: char| c.is_ascii_digit() || "+~t".contains(c));
-            let numbered = || text[1..].trim_start_matches(|c: char| c.is_ascii_alphanumeric());
-            let rest = strip("@", text).or_else(|| is_numbered.then(numbered));
-            rest.map(|it| it.trim_start_matches(is_mark)).or_else(|| text.strip_prefix("deleted"))
-        }
-        other => text.strip_prefix(other),
-    })
+fn strip_form<'a>(form: &str, mut text: &'a str) -> Option<&'a str> {
+    for symbol in form.chars() {
+        text = match symbol {
+            '#' => strip_number(text)?,
+            '@' => strip_letter(text)?,
+            '$' => strip_value_name(text)?,
+            literal => text.strip_prefix(literal)?,
+        };
+    }
+    Some(text)
+}
+
+fn strip_number(text: &str) -> Option<&str> {
+    // No other number starts with a zero.
+    if let Some(after_zero) = text.strip_prefix('0') {
+        return Some(after_zero);
+    }
+    let after_digits = text.trim_start_matches(|c: char| c.is_ascii_digit());
+    (after_digits.len() < text.len()).then_some(after_digits)
+}
+
+fn strip_letter(text: &str) -> Option<&str> {
+    text.strip_prefix(|c: char| c.is_ascii_uppercase() || c == '?')
+}
+
+/// Strips a letter or a numbered name, with any marks after it, or else the word `deleted`.
+fn strip_value_name(text: &str) -> Option<&str> {
+    let after_name = if let Some(after_letter) = strip_letter(text) {
+        after_letter
+    } else if text.starts_with(|c: char| c.is_ascii_digit() || "+~t".contains(c)) {
+        text[1..].trim_start_matches(|c: char| c.is_ascii_alphanumeric())
+    } else {
+        return text.strip_prefix("deleted");
+    };
+    Some(after_name.trim_start_matches(['*', '^']))
 }
 
 fn fits(forms: Forms, text: &str) -> bool {
-    text == NONE || forms.iter().any(|form| strip(form, text) == Some(""))
+    text == NONE || forms.iter().any(|form| strip_form(form, text) == Some(""))
 }
 
 fn fits_list(forms: Forms, mut text: &str) -> bool {
     while !fits(forms, text) {
-        let rest = forms.iter().find_map(|form| strip(form, text)?.strip_prefix(' '));
-        let Some(rest) = rest else { return false };
-        text = rest;
+        let later_items = forms.iter().find_map(|form| strip_form(form, text)?.strip_prefix(' '));
+        let Some(later_items) = later_items else { return false };
+        text = later_items;
     }
     true
 }
@@ -112,55 +132,58 @@ impl Range<'_> {
         names
     }
 
+    /// Returns whether the part can ever have this value.
     pub fn contains(&self, value: &str) -> bool {
-        let is_absent = |word: &str| {
-            let node = word.parse().ok().and_then(Address::node).filter(|_| word.starts_with('n'));
-            node.is_some_and(|it| it > self.vocabulary.nodes)
-        };
+        if self.shown == Some(value) {
+            return true;
+        }
         match self.values {
-            _ if self.shown == Some(value) => true,
-            Values::OneOf(_) | Values::ListOf(_) if value.split([' ', ',']).any(is_absent) => false,
-            Values::OneOf(forms) => fits(forms, value),
-            Values::ListOf(forms) => fits_list(forms, value),
+            Values::OneOf(forms) => fits(forms, value) && !self.names_absent_node(value),
+            Values::ListOf(forms) => fits_list(forms, value) && !self.names_absent_node(value),
             Values::Measure => {
                 value.starts_with(|c: char| c.is_ascii_digit())
-                    && self.shown.is_none_or(|it| scale(it) == scale(value))
+                    && self.shown.is_none_or(|shown| scale(shown) == scale(value))
             }
             Values::Fixed => self.shown.is_none(),
             _ => self.names().contains(&value),
         }
     }
 
+    /// Returns whether a value names a node that the run does not have, such as `n4` among three.
+    fn names_absent_node(&self, value: &str) -> bool {
+        value
+            .split([' ', ','])
+            .filter(|word| word.starts_with('n'))
+            .filter_map(|word| word.parse().ok().and_then(Address::node))
+            .any(|node| node > self.vocabulary.nodes)
+    }
+
     /// Returns whether the part is a number that can be compared with `bound`.
     pub fn has_bound(&self, bound: &str) -> bool {
-        let Some(size) = number(bound).filter(|it| *it >= 0.0) else { return false };
-        let names = self.names();
+        let Some(size) = number(bound).filter(|size| *size >= 0.0) else { return false };
         match self.values {
             Values::OneOf(forms) => {
-                let is_plain = bound.replace(',', "").parse::<f64>().is_ok();
-                let suits = |form: &&str| match *form {
-                    "#%" => size <= 100.0 && (is_plain || bound.ends_with('%')),
-                    "# ms" => is_plain || Span::parse(bound).is_ok(),
-                    _ => form.starts_with('#') && (is_plain || fits(forms, bound)),
-                };
-                forms.iter().any(suits)
+                let is_bare_number = bound.replace(',', "").parse::<f64>().is_ok();
+                forms.iter().any(|form| match *form {
+                    "#%" => size <= 100.0 && (is_bare_number || bound.ends_with('%')),
+                    "# ms" => is_bare_number || Span::parse(bound).is_ok(),
+                    _ => form.starts_with('#') && (is_bare_number || fits(forms, bound)),
+                })
             }
             Values::Measure => true,
-            _ => names.into_iter().any(|it| number(it).is_some()),
+            _ => self.names().into_iter().any(|name| number(name).is_some()),
         }
     }
 
     /// Says what to write instead.
     pub fn describe(&self) -> String {
-        let example = |form: &&str| form.replace('#', "2").replace(['@', '$'], "A");
         let names = self.names();
-        let examples: Vec<String> = names.iter().map(example).collect();
+        let examples: Vec<String> =
+            names.iter().map(|form| form.replace('#', "2").replace(['@', '$'], "A")).collect();
         let listed = one_of(&examples.iter().map(String::as_str).collect::<Vec<_>>());
-        if examples == names && self.values != Values::Measure {
-            listed
-        } else {
-            format!("a value such as {listed}")
-        }
+
+        let is_exhaustive = examples == names && self.values != Values::Measure;
+        if is_exhaustive { listed } else { format!("a value such as {listed}") }
     }
 }
 
