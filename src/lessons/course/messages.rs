@@ -32,18 +32,18 @@ pub(super) struct Messages {
     /// The words that have chosen a message of the latest moves.
     pub wanted: BTreeSet<String>,
     /// When each node last received a message from one that is `Unseen`.
-    heard: BTreeMap<Address, Instant>,
+    last_heard: BTreeMap<Address, Instant>,
     /// The traffic to leave out, unless it is lost.
     pub background: Option<Background>,
-    /// The requests that have been sent at least once.
-    sent: BTreeMap<(Address, u64), EventId>,
-    /// The clients that one node of a store has sent on to another.
+    /// The record that first sent each request, by client and serial number.
+    first_sends: BTreeMap<(Address, u64), EventId>,
+    /// The clients that one node of a store has redirected to another.
     redirected: BTreeSet<Address>,
     /// Why a voter refused a candidate, until its reply arrives.
     refusals: BTreeMap<(Address, Address), Refusal>,
 }
 
-/// What a record is read for.
+/// The run that a record comes from, and the cast that it is read for.
 #[derive(Clone, Copy)]
 pub(super) struct Source<'a> {
     pub session: &'a Session,
@@ -53,15 +53,58 @@ pub(super) struct Source<'a> {
 }
 
 impl Source<'_> {
-    fn index(&self, who: Address) -> Option<usize> {
-        let ids =
-            [&*who.to_string(), if who.is_node() { "store" } else { "clients" }].map(str::to_owned);
-        ids.iter().find_map(|id| self.actors.iter().position(|it| it.id == *id))
+    /// Finds the actor for a node or a client: its own, or else the one for its whole group.
+    fn actor_index(&self, who: Address) -> Option<usize> {
+        let index_of = |id: &str| self.actors.iter().position(|actor| actor.id == id);
+        let group = if who.is_node() { "store" } else { "clients" };
+        index_of(&who.to_string()).or_else(|| index_of(group))
     }
 
     fn is_unseen(&self, who: Address) -> bool {
         self.step.cast.contains(&Member::Unseen(who.to_string()))
     }
+}
+
+/// A row that does not yet have the indices of its actors.
+struct UnplacedRow {
+    /// The sender of a message, or the node or client at which an event happened.
+    origin: Address,
+    /// The label by which a cast chooses the row.
+    name: String,
+    row: Row,
+}
+
+/// Words that choose messages and events, such as `vote` or `Update * -> n4`.
+pub(super) struct Filter<'a> {
+    pub words: &'a str,
+    /// The sender and the receiver. `*` matches any.
+    ends: Option<[&'a str; 2]>,
+}
+
+impl Filter<'_> {
+    pub fn parse(text: &str) -> Filter<'_> {
+        if let Some((before_arrow, to)) = text.split_once(" -> ")
+            && let Some((words, from)) = before_arrow.rsplit_once(' ')
+        {
+            return Filter { words, ends: Some([from, to]) };
+        }
+        Filter { words: text, ends: None }
+    }
+
+    fn matches(&self, name: &str, row: &Row, from: Address) -> bool {
+        let is_whole_label = self.words.contains(' ') && row.label == self.words;
+        if !name.contains(self.words) && !is_whole_label {
+            return false;
+        }
+
+        let Some([wanted_from, wanted_to]) = self.ends else { return true };
+        let to = if let What::Message(passage) = row.what { Some(passage.to) } else { None };
+        matches_end(wanted_from, Some(from)) && matches_end(wanted_to, to)
+    }
+}
+
+fn matches_end(wanted: &str, end: Option<Address>) -> bool {
+    wanted == "*" || end.is_some_and(|address| address.to_string() == wanted)
 }
 
 /// Returns the label by which `Messages` chooses a message. It has a value only if the message has
@@ -72,10 +115,24 @@ fn label_to_choose(message: &MessageSummary, shown: &str) -> String {
     if has_value { shown } else { message_label::name(message) }.to_owned()
 }
 
-/// Splits a filter such as `Update * -> n4` into its words, and its sender and receiver.
-pub(super) fn split_ends(filter: &str) -> (&str, Option<[&str; 2]>) {
-    let split = filter.split_once(" -> ").and_then(|(left, to)| Some((left.rsplit_once(' ')?, to)));
-    split.map_or((filter, None), |((words, from), to)| (words, Some([from, to])))
+/// Returns where a message was lost, if it was.
+pub(super) const fn drop_point(passage: Passage) -> Option<DropPoint> {
+    if let End::Lost(point) = passage.end { Some(point) } else { None }
+}
+
+/// Returns whether `row` is the same message as the row before it, to one more receiver.
+fn continues_broadcast(last: &Row, row: &Row) -> bool {
+    let is_delayed = |row: &Row| matches!(row.what, What::Message(passage) if passage.is_delayed);
+    let looks_alike = last.from == row.from
+        && last.label == row.label
+        && last.details == row.details
+        && last.remark == row.remark
+        && last.trouble == row.trouble
+        && is_delayed(last) == is_delayed(row);
+
+    let Some((receiver, _)) = row.to.first() else { return false };
+    let is_new_receiver = last.to.iter().all(|(earlier, _)| earlier != receiver);
+    last.is_new && looks_alike && is_new_receiver
 }
 
 fn refusal_words(why: Refusal) -> String {
@@ -89,82 +146,94 @@ fn refusal_words(why: Refusal) -> String {
 
 impl Messages {
     pub fn age(&mut self) {
-        self.rows.iter_mut().for_each(|row| row.is_new = false);
+        for row in &mut self.rows {
+            row.is_new = false;
+        }
         self.wanted.clear();
     }
 
     /// Adds a note about an actor. It comes before what the actor has sent since `first`, because
     /// the change is what made it send.
-    pub fn add_change(&mut self, row: Row, first: EventId) {
-        let is_effect = |it: &&Row| it.from == row.from && !it.to.is_empty() && it.at >= first;
-        let place = self.rows.len() - self.rows.iter().rev().take_while(is_effect).count();
-        let at = self.rows[..place].last().map_or(first, |it| it.at.max(first));
-        self.rows.insert(place, Row { at, ..row });
+    pub fn add_change(&mut self, change: Row, first: EventId) {
+        let is_effect =
+            |row: &Row| row.from == change.from && !row.to.is_empty() && row.at >= first;
+        let effects = self.rows.iter().rev().take_while(|row| is_effect(row)).count();
+        let index = self.rows.len() - effects;
+
+        let at = self.rows[..index].last().map_or(first, |previous| previous.at.max(first));
+        self.rows.insert(index, Row { at, ..change });
     }
 
     pub fn add(&mut self, mut row: Row) {
-        let is_delayed = |row: &Row| matches!(row.what, What::Message(it) if it.is_delayed);
         // A broadcast is one row.
         if let Some(last) = self.rows.last_mut()
-            && (last.from, &last.label, &last.details, &last.remark, last.is_new)
-                == (row.from, &row.label, &row.details, &row.remark, true)
-            && (is_delayed(last), last.trouble) == (is_delayed(&row), row.trouble)
-            && row.to.first().is_some_and(|new| last.to.iter().all(|it| it.0 != new.0))
+            && continues_broadcast(last, &row)
         {
             last.chosen_by.append(&mut row.chosen_by);
-            return last.to.append(&mut row.to);
+            last.to.append(&mut row.to);
+            return;
         }
+
         self.rows.push(row);
-        self.rows.drain(..self.rows.len().saturating_sub(ROWS_MAX));
+        let excess = self.rows.len().saturating_sub(ROWS_MAX);
+        self.rows.drain(..excess);
     }
 
-    /// Lists the words that choose a row.
-    fn choosing(&self, step: &Step, name: &str, row: &Row, from: Address) -> Vec<String> {
-        let to = if let What::Message(it) = row.what { Some(it.to) } else { None };
-        let matches = |filter: &&String| {
-            let (words, ends) = split_ends(filter);
-            let is = |wanted: &str, who: Option<Address>| {
-                wanted == "*" || who.is_some_and(|it| it.to_string() == wanted)
-            };
-            (name.contains(words) || words.contains(' ') && row.label == words)
-                && ends.is_none_or(|ends| is(ends[0], Some(from)) && is(ends[1], to))
-        };
+    /// Lists the filters that choose a row. Those of a `show` move replace those of the cast.
+    fn matching_filters(&self, step: &Step, name: &str, row: &Row, from: Address) -> Vec<String> {
+        let matches = |filter: &&String| Filter::parse(filter).matches(name, row, from);
         if !self.words.is_empty() {
             return self.words.iter().filter(matches).cloned().collect();
         }
-        let lists = step
-            .cast
-            .iter()
-            .filter_map(|it| if let Member::Messages(words) = it { Some(words) } else { None });
-        lists.flatten().filter(matches).cloned().collect()
+
+        let mut matching = Vec::new();
+        for member in &step.cast {
+            if let Member::Messages(filters) = member {
+                matching.extend(filters.iter().filter(matches).cloned());
+            }
+        }
+        matching
     }
 
     /// Ends the latest arrow from one node to another short of its receiver, which has rejected it.
-    fn reject(&mut self, source: Source<'_>, from: Address, to: Address) -> Option<()> {
-        let (from, to) = source.index(from).zip(source.index(to))?;
-        let row = self.rows.last_mut().filter(|it| it.from == from && it.trouble.is_some())?;
-        row.to.iter_mut().find(|it| it.0 == to)?.1 = Some(DropPoint::Receiver);
-        "rejected".clone_into(&mut row.remark);
-        Some(())
+    fn reject(&mut self, source: Source<'_>, sender: Address, receiver: Address) {
+        if let Some(from) = source.actor_index(sender)
+            && let Some(to) = source.actor_index(receiver)
+            && let Some(row) = self.rows.last_mut()
+            && row.from == from
+            && row.trouble.is_some()
+            && let Some((_, loss)) = row.to.iter_mut().find(|(actor, _)| *actor == to)
+        {
+            *loss = Some(DropPoint::Receiver);
+            "rejected".clone_into(&mut row.remark);
+        }
     }
 
-    /// Lists the chosen messages that a rule holds back. They are still on their way.
+    /// Lists the chosen messages that a rule holds back. They are still in flight.
     pub fn held(&self, source: Source<'_>) -> Vec<Row> {
-        let (session, mut rows) = (source.session, Vec::new());
-        for it in session.waiting().into_iter().filter(|it| it.is_held) {
-            let Some((from, to)) = source.index(it.from).zip(source.index(it.to)) else { continue };
-            let label = session.arrow_label(it.sent, &it.detail, &ValueNames::of_run(session));
-            let passage = Passage { to: it.to, end: End::Held, sent: it.sent, is_delayed: true };
-            let row = Row {
+        let session = source.session;
+        let mut rows = Vec::new();
+        for message in session.waiting().into_iter().filter(|message| message.is_held) {
+            let Some(from) = source.actor_index(message.from) else { continue };
+            let Some(to) = source.actor_index(message.to) else { continue };
+
+            let values = ValueNames::of_run(session);
+            let label = session.arrow_label(message.sent, &message.detail, &values);
+            let passage =
+                Passage { to: message.to, end: End::Held, sent: message.sent, is_delayed: true };
+            let mut row = Row {
                 details: label.details,
-                epoch: MessageFacts::of(&it.detail, None).epoch,
+                epoch: MessageFacts::of(&message.detail, None).epoch,
                 at: session.next_record(),
                 what: What::Message(passage),
                 ..Row::new(from, vec![(to, None)], label.text)
             };
-            let name = label_to_choose(&it.detail, &row.label);
-            let chosen_by = self.choosing(source.step, &name, &row, it.from);
-            rows.extend((!chosen_by.is_empty()).then_some(Row { chosen_by, ..row }));
+
+            let name = label_to_choose(&message.detail, &row.label);
+            row.chosen_by = self.matching_filters(source.step, &name, &row, message.from);
+            if !row.chosen_by.is_empty() {
+                rows.push(row);
+            }
         }
         rows
     }
@@ -173,133 +242,208 @@ impl Messages {
     fn remark(
         &mut self,
         Source { step, reader, .. }: Source<'_>,
-        (from, to): (Address, Address),
+        from: Address,
+        to: Address,
         message: &MessageSummary,
     ) -> Option<String> {
-        let has_logs = step.has_part(&Part::Log);
-        if MessageFacts::of(message, None).candidacy.is_some() && has_logs {
-            let last = reader.last_entry(from);
-            return Some(last.map_or("empty log".to_owned(), |it| format!("log ends at {it}")));
+        let shows_logs = step.has_part(&Part::Log);
+        let is_vote_request = MessageFacts::of(message, None).candidacy.is_some();
+        if is_vote_request && shows_logs {
+            return Some(match reader.last_entry(from) {
+                Some(entry) => format!("log ends at {entry}"),
+                None => "empty log".to_owned(),
+            });
         }
-        if let Some(why) = self.refusals.remove(&(from, to)) {
-            return (has_logs || step.has_part(&Part::Voted)).then(|| refusal_words(why));
+
+        if let Some(refusal) = self.refusals.remove(&(from, to)) {
+            let shows_refusals = shows_logs || step.has_part(&Part::Voted);
+            return shows_refusals.then(|| refusal_words(refusal));
         }
-        let has_id = message.kind == &CALL && step.has_part(&Part::Ids);
-        Some(format!("ID {}", reader.id((from, message.values[0] as u32)).filter(|_| has_id)?))
+
+        if message.kind == &CALL && step.has_part(&Part::Ids) {
+            let serial = message.values[0] as u32;
+            return reader.id((from, serial)).map(|id| format!("ID {id}"));
+        }
+        None
     }
 
-    /// Returns whether a record is a request that is only being sent on. Seen from outside a store,
-    /// that is still one attempt.
-    fn is_sent_on(&mut self, record: &Record) -> bool {
+    /// Remembers a redirect, and returns whether a record is the request that follows one.
+    fn track_redirect(&mut self, record: &Record) -> bool {
         let EventKind::Delivered { from, detail } = record.what else { return false };
-        if matches!(detail.answers(), Some(Outcome::Redirect(_))) {
-            self.redirected.extend(record.who);
+        if matches!(detail.answers(), Some(Outcome::Redirect(_)))
+            && let Some(client) = record.who
+        {
+            self.redirected.insert(client);
         }
-        detail.kind == &CALL && self.redirected.remove(&from)
+
+        if detail.kind != &CALL {
+            return false;
+        }
+        self.redirected.remove(&from)
     }
 
-    /// Returns the row of a record but for its ends, and the label by which a cast chooses it.
-    fn read(&mut self, source: Source<'_>, record: &Record) -> Option<(Address, Row, String)> {
-        let (session, values) = (source.session, ValueNames::of_run(source.session));
-        let Exchange { at, who, what, label } = match record.decision() {
-            Some((who, it)) => {
-                if let DecisionKind::RefusesVote(candidate, why) = it.kind {
-                    self.refusals.insert((who, candidate), why);
+    /// Reads a record as a row, if it is a message or an event that a cast could show.
+    fn read(&mut self, source: Source<'_>, record: &Record) -> Option<UnplacedRow> {
+        let values = ValueNames::of_run(source.session);
+        let Exchange { at, who: origin, what, label } = match record.decision() {
+            Some((node, decision)) => {
+                if let DecisionKind::RefusesVote(candidate, refusal) = decision.kind {
+                    self.refusals.insert((node, candidate), refusal);
                 }
-                Exchange::event(record.id, who, What::Other, decisions::label(it.kind).to_owned())
+                let text = decisions::label(decision.kind).to_owned();
+                Exchange::event(record.id, node, What::Other, text)
             }
-            None => exchanges::exchange(session, record, &values)?,
+            None => exchanges::exchange(source.session, record, &values)?,
         };
+
         let mut name = label.text.clone();
         let mut row =
             Row { details: label.details, at, what, ..Row::new(0, Vec::new(), label.text) };
         match (&record.what, what) {
             (EventKind::Fired { timer }, _) if TimerPurpose::is_timeout(timer) => {
                 "timeout".clone_into(&mut row.label);
-                row.silence = self.heard.remove(&who).map(|it| record.at.since(it));
+                let last_heard = self.last_heard.remove(&origin);
+                row.silence = last_heard.map(|heard_at| record.at.since(heard_at));
             }
             (_, What::Leads | What::Timeout) => return None,
             (
                 EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. },
                 What::Message(passage),
             ) => {
-                // The first copy can arrive last.
-                let mut first =
-                    || *self.sent.entry((who, detail.values[0])).or_insert(passage.sent);
-                if detail.kind == &CALL && first() != passage.sent {
-                    row.label.push_str(", again");
-                }
+                self.mark_retry(&mut row, origin, passage, detail);
                 name = label_to_choose(detail, &row.label);
                 row.short = message_label::both_names(detail, None, &values).last().cloned();
-                let cause = session.message_and_cause(passage.sent).and_then(|it| it.1);
-                let facts = MessageFacts::of(detail, cause);
-                row.epoch = facts.epoch;
-                row.trouble = exchanges::forgers(session, passage.sent, passage.to)
-                    .next()
-                    .map(|_| Trouble::Forged);
-                // The details end with the message's own reason, which is only of use beside a log.
-                let mut own = facts.remark.filter(|_| !row.details.is_empty()).map(str::to_owned);
-                if let Some(reason) = own.take_if(|_| !source.step.has_part(&Part::Log))
-                    && source.step.view == View::Boxes
-                {
-                    row.details = row.details.replace(&format!(", {reason}"), "");
-                }
-                let added = self.remark(source, (who, passage.to), detail);
-                if let Some(added) = added.as_ref().filter(|_| !row.details.is_empty()) {
-                    row.details = format!("{}, {added}", row.details);
-                }
-                row.remark = added.or(own).unwrap_or_default();
+                self.annotate_message(&mut row, source, origin, passage, detail);
             }
             _ => {}
         }
-        Some((who, row, name))
+        Some(UnplacedRow { origin, name, row })
+    }
+
+    /// Adds `again` to the label of a request that had been sent before.
+    fn mark_retry(
+        &mut self,
+        row: &mut Row,
+        from: Address,
+        passage: Passage,
+        message: &MessageSummary,
+    ) {
+        if message.kind != &CALL {
+            return;
+        }
+        // The first copy can arrive last.
+        let serial = message.values[0];
+        let first_send = *self.first_sends.entry((from, serial)).or_insert(passage.sent);
+        if first_send != passage.sent {
+            row.label.push_str(", again");
+        }
+    }
+
+    /// Fills in a message's epoch and remark, and whether it was forged.
+    fn annotate_message(
+        &mut self,
+        row: &mut Row,
+        source: Source<'_>,
+        from: Address,
+        passage: Passage,
+        message: &MessageSummary,
+    ) {
+        let Source { session, step, .. } = source;
+        let cause = session.message_and_cause(passage.sent).and_then(|(_, cause)| cause);
+        let facts = MessageFacts::of(message, cause);
+        row.epoch = facts.epoch;
+
+        let is_forged = exchanges::forgers(session, passage.sent, passage.to).next().is_some();
+        row.trouble = is_forged.then_some(Trouble::Forged);
+
+        // The details end with the message's own reason, which is only of use beside a log.
+        if let Some(reason) = facts.remark
+            && !row.details.is_empty()
+        {
+            if step.has_part(&Part::Log) {
+                reason.clone_into(&mut row.remark);
+            } else if step.view == View::Boxes {
+                row.details = row.details.replace(&format!(", {reason}"), "");
+            }
+        }
+
+        if let Some(remark) = self.remark(source, from, passage.to, message) {
+            if !row.details.is_empty() {
+                row.details = format!("{}, {remark}", row.details);
+            }
+            row.remark = remark;
+        }
+    }
+
+    /// Takes in what a record means for other rows, whether or not it gets one itself.
+    fn track(&mut self, source: Source<'_>, record: &Record) {
+        let Some(who) = record.who else { return };
+        match record.what {
+            EventKind::Sent { detail, .. } if detail.kind == &CALL => {
+                let serial = detail.values[0];
+                self.first_sends.entry((who, serial)).or_insert(record.id);
+            }
+            EventKind::Delivered { from, .. } if source.is_unseen(from) => {
+                self.last_heard.insert(who, record.at);
+            }
+            EventKind::Noted(ProtocolEvent::Contained { by: "update signature", from }) => {
+                self.reject(source, from, who);
+            }
+            _ => {}
+        }
     }
 
     /// Adds a row for a record, if the cast has its message or event and both of its ends.
-    pub fn observe(&mut self, source: Source<'_>, record: &Record) -> Option<()> {
-        match record.what {
-            EventKind::Sent { detail, .. } if detail.kind == &CALL => {
-                self.sent.entry((record.who?, detail.values[0])).or_insert(record.id);
+    pub fn observe(&mut self, source: Source<'_>, record: &Record) {
+        self.track(source, record);
+        let Some(UnplacedRow { origin, name, mut row }) = self.read(source, record) else { return };
+
+        // Seen from outside a store, a request that is redirected is still one attempt.
+        if source.actors.iter().any(|actor| actor.id == "store") {
+            let follows_redirect = self.track_redirect(record);
+            if follows_redirect {
+                return;
             }
-            EventKind::Delivered { from, .. } if source.is_unseen(from) => {
-                self.heard.insert(record.who?, record.at);
-            }
-            EventKind::Noted(ProtocolEvent::Contained { by: "update signature", from }) => {
-                self.reject(source, from, record.who?);
-            }
-            _ => {}
         }
-        let (who, mut row, name) = self.read(source, record)?;
-        if source.actors.iter().any(|it| it.id == "store") && self.is_sent_on(record) {
-            return None;
-        }
-        row.chosen_by = self.choosing(source.step, &name, &row, who);
-        let is_chosen = !row.chosen_by.is_empty();
+
+        row.chosen_by = self.matching_filters(source.step, &name, &row, origin);
         if matches!(row.what, What::Message(_)) {
             self.wanted.extend(row.chosen_by.clone());
         }
-        self.labels.extend(is_chosen.then(|| row.label.clone()).into_iter().chain([name]));
-        row.from = source.index(who)?;
-        let is_shown = match row.what {
-            What::Message(passage) => {
-                let loss = if let End::Lost(point) = passage.end { Some(point) } else { None };
-                row.to = vec![(source.index(passage.to).filter(|it| *it != row.from)?, loss)];
-                let is_background =
-                    |it: &Background| loss.is_none() && it.includes(source.session, passage.sent);
-                let is_unseen =
-                    source.is_unseen(passage.to) || loss.is_some() && source.is_unseen(who);
-                is_chosen && !is_unseen && !self.background.as_ref().is_some_and(is_background)
-            }
-            What::Life(_) if source.actors[row.from].id != "store" => !source.is_unseen(who),
-            _ => {
-                is_chosen
-                    && !source.is_unseen(who)
-                    && !self
-                        .background
-                        .as_ref()
-                        .is_some_and(|it| it.includes(source.session, record.id))
-            }
+        if !row.chosen_by.is_empty() {
+            self.labels.insert(row.label.clone());
+        }
+        self.labels.insert(name);
+
+        let Some(from) = source.actor_index(origin) else { return };
+        row.from = from;
+        if let What::Message(passage) = row.what {
+            let Some(to) = source.actor_index(passage.to).filter(|to| *to != from) else { return };
+            row.to = vec![(to, drop_point(passage))];
+        }
+        if self.is_shown(source, &row, origin, record.id) {
+            self.add(row);
+        }
+    }
+
+    /// Returns whether the scene shows a row whose actors are all in the cast.
+    fn is_shown(&self, source: Source<'_>, row: &Row, origin: Address, record: EventId) -> bool {
+        let is_chosen = !row.chosen_by.is_empty();
+        let is_background = |id| {
+            self.background
+                .as_ref()
+                .is_some_and(|background| background.includes(source.session, id))
         };
-        is_shown.then(|| self.add(row))
+        match row.what {
+            What::Message(passage) => {
+                let is_lost = drop_point(passage).is_some();
+                let is_unseen =
+                    source.is_unseen(passage.to) || (is_lost && source.is_unseen(origin));
+                is_chosen && !is_unseen && (is_lost || !is_background(passage.sent))
+            }
+            // A node's crash, pause or restart is shown without being chosen.
+            What::Life(_) if source.actors[row.from].id != "store" => !source.is_unseen(origin),
+            _ => is_chosen && !source.is_unseen(origin) && !is_background(record),
+        }
     }
 }

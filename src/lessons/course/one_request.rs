@@ -1,11 +1,12 @@
 //! One request of a service graph's clients: its attempts, its timeouts and the responses.
 
+use super::messages::drop_point;
 use super::picture::{Actor, Row};
 use super::services::instances;
 use crate::lab::Session;
 use crate::lab::text::durations;
 use crate::lab::text::values::ValueNames;
-use crate::lab::trace_queries::exchanges::{self, End, What};
+use crate::lab::trace_queries::exchanges;
 use crate::protocols::mesh::ServiceGraph;
 use crate::sim::client::{ANSWER, CALL};
 use crate::sim::{Address, CallId, ClientReport, EventId, EventKind, Instant, Record};
@@ -13,73 +14,113 @@ use crate::sim::{Address, CallId, ClientReport, EventId, EventKind, Instant, Rec
 /// Follows the first request that begins after it was created.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OneRequest {
-    /// The request's first attempt, and when it began.
-    followed: Option<(CallId, Instant)>,
+    followed: Option<Followed>,
     attempts: usize,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Followed {
+    first_attempt: CallId,
+    began: Instant,
+}
+
+impl Followed {
+    fn matches(self, client: Address, serial: u64) -> bool {
+        client == self.first_attempt.client && serial == u64::from(self.first_attempt.serial)
+    }
+
+    /// Formats the time from the start of the request to a record.
+    fn time_of(self, record: &Record) -> String {
+        durations::span(record.at.since(self.began))
+    }
+}
+
+/// Finds the actor that stands for an instance or a client.
+fn actor_index(graph: &ServiceGraph, actors: &[Actor], address: Address) -> Option<usize> {
+    actors.iter().position(|actor| instances(graph, &actor.id).contains(&address))
 }
 
 /// Returns whether a response reached a client that no longer waited for it, and so did nothing.
 fn is_ignored(session: &Session, response: &Record) -> bool {
     let next = session.record(EventId(response.id.0 + 1));
-    matches!(response.what, EventKind::Delivered { .. })
-        && next.is_none_or(|it| it.because.iter().all(|cause| cause.id() != response.id))
+    let had_effect =
+        next.is_some_and(|next| next.because.iter().any(|cause| cause.id() == response.id));
+    matches!(response.what, EventKind::Delivered { .. }) && !had_effect
 }
 
 impl OneRequest {
     /// Returns the row for `record`, if it belongs to the request of the `clients`.
     pub fn observe(
         &mut self,
-        (session, graph): (&Session, &ServiceGraph),
-        (clients, actors): (&str, &[Actor]),
+        session: &Session,
+        graph: &ServiceGraph,
+        clients: &str,
+        actors: &[Actor],
         record: &Record,
     ) -> Option<Row> {
         if let EventKind::Client(ClientReport::Called { call, .. }) = record.what
             && self.followed.is_none()
             && instances(graph, clients).contains(&call.client)
         {
-            self.followed = Some((call, record.at));
+            self.followed = Some(Followed { first_attempt: call, began: record.at });
         }
-        let (call, began) = self.followed?;
-        let is_own = |client: Address, serial: u64| {
-            (client, serial) == (call.client, u64::from(call.serial))
+        let followed = self.followed?;
+
+        if let EventKind::Client(ClientReport::GaveUp { call, .. }) = record.what
+            && followed.matches(call.client, call.serial.into())
+        {
+            let client = actor_index(graph, actors, call.client)?;
+            let label = format!("gives up at {}", followed.time_of(record));
+            return Some(Row { at: record.id, ..Row::new(client, Vec::new(), label) });
+        }
+        self.observe_message(followed, session, graph, actors, record)
+    }
+
+    /// Returns the row for `record`, if it is an attempt of the request or a response to one.
+    fn observe_message(
+        &mut self,
+        followed: Followed,
+        session: &Session,
+        graph: &ServiceGraph,
+        actors: &[Actor],
+        record: &Record,
+    ) -> Option<Row> {
+        let (EventKind::Delivered { from, detail } | EventKind::Withheld { from, detail, .. }) =
+            record.what
+        else {
+            return None;
         };
-        let index = |who| actors.iter().position(|it| instances(graph, &it.id).contains(&who));
-        let (from, detail) = match record.what {
-            EventKind::Client(ClientReport::GaveUp { call, .. })
-                if is_own(call.client, call.serial.into()) =>
-            {
-                let label = format!("gives up at {}", durations::span(record.at.since(began)));
-                return Some(Row { at: record.id, ..Row::new(index(call.client)?, vec![], label) });
-            }
-            EventKind::Delivered { from, detail } | EventKind::Withheld { from, detail, .. } => {
-                (from, detail)
-            }
-            _ => return None,
-        };
-        let is_attempt = detail.kind == &CALL && is_own(from, detail.values[0]);
-        let is_response = detail.kind == &ANSWER && is_own(record.who?, detail.values[0]);
+        let serial = detail.values[0];
+        let is_attempt = detail.kind == &CALL && followed.matches(from, serial);
+        let is_response = detail.kind == &ANSWER && followed.matches(record.who?, serial);
         if !is_attempt && !is_response {
             return None;
         }
+
         let exchange = exchanges::exchange(session, record, &ValueNames::default())?;
-        let What::Message(passage) = exchange.what else { return None };
-        self.attempts += usize::from(is_attempt);
-        let label = match (is_attempt, self.attempts) {
-            (true, 2..) => format!("retry {}", self.attempts - 1),
-            (false, _) if is_ignored(session, record) => {
-                format!("{}, too late", exchange.label.text)
-            }
-            _ => exchange.label.text,
+        let passage = exchange.passage()?;
+        if is_attempt {
+            self.attempts += 1;
+        }
+
+        let label = if is_attempt && self.attempts > 1 {
+            format!("retry {}", self.attempts - 1)
+        } else if !is_attempt && is_ignored(session, record) {
+            format!("{}, too late", exchange.label.text)
+        } else {
+            exchange.label.text
         };
-        let loss = if let End::Lost(point) = passage.end { Some(point) } else { None };
         // The first attempt is the origin of the other times.
-        let is_first = is_attempt && self.attempts == 1;
-        let time = (!is_first).then(|| format!("at {}", durations::span(record.at.since(began))));
-        Some(Row {
-            remark: time.unwrap_or_default(),
-            at: record.id,
-            what: exchange.what,
-            ..Row::new(index(from)?, vec![(index(passage.to)?, loss)], label)
-        })
+        let is_first_attempt = is_attempt && self.attempts == 1;
+        let remark = if is_first_attempt {
+            String::new()
+        } else {
+            format!("at {}", followed.time_of(record))
+        };
+
+        let sender = actor_index(graph, actors, from)?;
+        let receiver = actor_index(graph, actors, passage.to)?;
+        let row = Row::new(sender, vec![(receiver, drop_point(passage))], label);
+        Some(Row { remark, at: record.id, what: exchange.what, ..row })
     }
 }

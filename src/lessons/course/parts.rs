@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::format::{Part, Series};
 use super::picture::Line;
 use super::series;
-use super::tally::{Fate, Tally};
+use super::tally::{RequestState, Tally};
 use super::values::Values;
 use crate::lab::session::diagram::{Body, Cell, Column, Tone};
 use crate::lab::text::durations;
@@ -14,9 +14,10 @@ use crate::lab::text::values::ValueNames;
 use crate::lab::{FaultStatus, Session};
 use crate::oracles::Signal;
 use crate::oracles::finding_facts::Request;
+use crate::protocols::common::diagram::Storage;
 use crate::protocols::facts::TimerPurpose;
 use crate::sim::kernel::director::Clock;
-use crate::sim::{Address, FaultId, Op, Outcome, ProcessState, WorldSnapshot};
+use crate::sim::{Address, FaultId, NodeSnapshot, Op, Outcome, ProcessState, WorldSnapshot};
 
 /// The key whose value `Memory` and `Disk` show.
 const KEY: u64 = 1;
@@ -24,9 +25,9 @@ const KEY: u64 = 1;
 pub(super) const EMPTY: &str = "empty";
 /// The number of writes that `Log` shows.
 const ENTRIES: usize = 3;
-const BAR: usize = 10;
-const ROLE: usize = "candidate".len();
-const NUMBER: usize = 3;
+const BAR_WIDTH: usize = 10;
+const ROLE_WIDTH: usize = "candidate".len();
+const NUMBER_WIDTH: usize = 3;
 const VALUE: Values = Values::OneOf(&["@", "other value", "empty"]);
 const RESULT: Values =
     Values::OneOf(&["waiting", "timed out", "ok", "rejected", "@", "other value", "empty"]);
@@ -65,47 +66,63 @@ impl Part {
         })
     }
 
-    fn typed(&self, line: Line) -> Line {
-        use Part as P;
-        let is_state = matches!(
+    /// Returns whether the part shows a state, as opposed to something like a count or a timer.
+    const fn shows_state(&self) -> bool {
+        matches!(
             self,
-            P::Role
-                | P::Term
-                | P::Log
-                | P::Memory
-                | P::Disk
-                | P::Vote
-                | P::Voted
-                | P::Suspects
-                | P::Leader
-                | P::Version
-                | P::Column(_)
-                | P::Columns
-                | P::State
-        ) && matches!(line.cell, Cell::Text(..));
+            Part::Role
+                | Part::Term
+                | Part::Log
+                | Part::Memory
+                | Part::Disk
+                | Part::Vote
+                | Part::Voted
+                | Part::Suspects
+                | Part::Leader
+                | Part::Version
+                | Part::Column(_)
+                | Part::Columns
+                | Part::State
+        )
+    }
+
+    /// Fills in which values a line of this part can have, and whether it shows a state.
+    fn annotate(&self, line: Line) -> Line {
+        let is_state = self.shows_state() && matches!(line.cell, Cell::Text(..));
         Line { values: self.values().unwrap_or(line.values), is_state, ..line }
     }
 }
 
+/// Makes a line whose id is its label.
 fn labelled(label: &str, value: impl ToString, width: usize) -> Line {
     Line::new(label, label, Cell::plain(value), width)
 }
 
-fn or(words: impl Iterator<Item = String>, otherwise: &str) -> String {
-    words.reduce(|all, next| format!("{all} {next}")).unwrap_or_else(|| otherwise.to_owned())
+/// Joins words with spaces. Returns `if_empty` if there are none.
+fn join_or(words: impl Iterator<Item = String>, if_empty: &str) -> String {
+    words.reduce(|joined, word| format!("{joined} {word}")).unwrap_or_else(|| if_empty.to_owned())
 }
 
-fn columns(body: Option<&Body>, node: Address, is_wanted: impl Fn(&Column) -> bool) -> Vec<Line> {
+/// Makes a line for each wanted column of a node's row, if the diagram is a table.
+fn column_lines(
+    body: Option<&Body>,
+    node: Address,
+    is_wanted: impl Fn(&Column) -> bool,
+) -> Vec<Line> {
     let Some(Body::Table(table)) = body else { return Vec::new() };
-    let cells = table.rows.iter().find(|it| it.0 == node).map_or(&[][..], |it| &it.1);
-    let cell = |index: usize| cells.get(index).cloned().unwrap_or(Cell::BLANK);
-    let wanted = table.columns.iter().enumerate().filter(|it| is_wanted(it.1));
-    let one = |(index, it): (usize, &Column)| Line {
-        values: Values::OneOf(it.forms),
-        former_value: it.former_text(&cell(index)),
-        ..Line::new(&it.heading, &it.heading, cell(index), it.width)
-    };
-    wanted.map(one).collect()
+    let row = table.rows.iter().find(|(address, _)| *address == node);
+
+    let mut lines = Vec::new();
+    for (index, column) in table.columns.iter().enumerate() {
+        if !is_wanted(column) {
+            continue;
+        }
+        let cell = row.and_then(|(_, cells)| cells.get(index)).cloned().unwrap_or(Cell::BLANK);
+        let former_value = column.former_text(&cell);
+        let line = Line::new(&column.heading, &column.heading, cell, column.width);
+        lines.push(Line { values: Values::OneOf(column.forms), former_value, ..line });
+    }
+    lines
 }
 
 impl<'a> Reader<'a> {
@@ -132,201 +149,277 @@ impl<'a> Reader<'a> {
         if who.is_node() { self.scene.nodes[who.index()].life } else { ProcessState::Up }
     }
 
+    /// Returns whether the links between two nodes are cut in both directions.
     pub fn is_cut(&self, one: Address, other: Address) -> bool {
-        let is_cut = |ends| self.scene.links.iter().any(|it| it.cut && (it.from, it.to) == ends);
-        is_cut((one, other)) && is_cut((other, one))
+        let is_cut = |from, to| {
+            self.scene.links.iter().any(|link| link.cut && link.from == from && link.to == to)
+        };
+        is_cut(one, other) && is_cut(other, one)
     }
 
     /// Returns the protocol's own diagram, which is about the node that the latest fault hit.
     pub fn body(&self) -> Option<&Body> {
-        let subject = || self.session.targets_of(self.faults.last()?.1)?.first().copied();
-        self.body
-            .get_or_init(|| {
-                Some(self.session.diagram_with_all_columns(&self.scene, subject())?.body)
-            })
-            .as_ref()
+        let body = self.body.get_or_init(|| {
+            let subject = self.latest_fault_target();
+            Some(self.session.diagram_with_all_columns(&self.scene, subject)?.body)
+        });
+        body.as_ref()
     }
 
-    fn value(&self, value: Option<u64>) -> String {
-        let letter =
-            |it| self.values.letter(it).map_or_else(|| "other value".to_owned(), String::from);
-        value.map_or_else(|| EMPTY.to_owned(), letter)
+    fn latest_fault_target(&self) -> Option<Address> {
+        let (_, fault) = self.faults.last()?;
+        self.session.targets_of(*fault)?.first().copied()
+    }
+
+    /// Returns the letter by which the run knows a value, or else `other value` or `empty`.
+    fn value_name(&self, value: Option<u64>) -> String {
+        let Some(value) = value else { return EMPTY.to_owned() };
+        self.values.letter(value).map_or_else(|| "other value".to_owned(), String::from)
     }
 
     fn memory(&self, node: Address) -> Option<String> {
         let store = self.session.inspect(node, ENTRIES)?.report.store;
-        Some(self.value(store.iter().find(|it| it.0 == KEY).map(|it| it.1)))
+        let value = store.iter().find(|(key, _)| *key == KEY).map(|(_, value)| *value);
+        Some(self.value_name(value))
     }
 
-    fn columns(&self, node: Address, heading: Option<&str>) -> Vec<Line> {
-        columns(self.body(), node, |it| heading.is_none_or(|name| it.heading == name))
+    /// Reads the last column of the protocol's table that has this heading.
+    fn column(&self, node: Address, heading: &str) -> Option<Line> {
+        column_lines(self.body(), node, |column| column.heading == heading).pop()
     }
 
+    /// Reads the main columns of the protocol's table, or else the role, the term and the log.
     fn main_columns(&self, node: Address) -> Vec<Line> {
-        let (mut lines, log) =
-            (Vec::new(), self.session.log_diagram(&self.scene).map(|it| it.body));
-        if self.body().is_none() && log.is_some() {
-            lines = self.lines(Some(node), &[Part::Role, Part::Term]);
+        let is_main = |column: &Column| !column.is_optional;
+        if let Some(body) = self.body() {
+            return column_lines(Some(body), node, is_main);
         }
-        lines.extend(columns(self.body().or(log.as_ref()), node, |it| !it.is_optional));
+
+        let Some(log) = self.session.log_diagram(&self.scene) else { return Vec::new() };
+        let mut lines = self.lines(Some(node), &[Part::Role, Part::Term]);
+        lines.extend(column_lines(Some(&log.body), node, is_main));
         lines
     }
 
     /// Returns how much of the election timeout is left. It stands still while the clock is stopped.
     fn timer(&self, node: Address) -> Option<Cell> {
         let mut timers = self.session.timers(node).into_iter();
-        let timer = timers.find(|it| TimerPurpose::of(it.name) == Some(TimerPurpose::Election))?;
-        let now = match self.session.director().map(|it| it.clock) {
+        let timer =
+            timers.find(|timer| TimerPurpose::of(timer.name) == Some(TimerPurpose::Election))?;
+        let now = match self.session.director().map(|director| director.clock) {
             Some(Clock::StoppedSince(since)) => since.max(timer.started),
             _ => self.scene.now,
         };
-        Some(Cell::Remaining(
-            (timer.due.since(now).0 * 100 / timer.due.since(timer.started).0.max(1)).min(100),
-        ))
+
+        let remaining = timer.due.since(now);
+        let timeout = timer.due.since(timer.started);
+        let percent = remaining.0 * 100 / timeout.0.max(1);
+        Some(Cell::Remaining(percent.min(100)))
     }
 
-    fn fault(&self, who: Address) -> Line {
-        let all = self.session.faults();
-        let is_here = |id: FaultId| {
-            all.iter().any(|(it, status)| it.id == id && *status != FaultStatus::Healed)
-                && self.session.targets_of(id).is_some_and(|it| it.contains(&who))
+    /// Names the latest of the lesson's faults that hit a node and has not been healed.
+    fn fault(&self, node: Address) -> Line {
+        let statuses = self.session.faults();
+        let is_unhealed = |id| {
+            statuses.iter().any(|(fault, status)| fault.id == id && *status != FaultStatus::Healed)
         };
-        let name = self.faults.iter().rfind(|it| is_here(it.1)).map_or("", |it| &it.0);
-        Line::new("fault", "", Cell::of(Tone::Bad, name), ROLE)
+        let hits_node =
+            |id| self.session.targets_of(id).is_some_and(|targets| targets.contains(&node));
+
+        let latest = self.faults.iter().rfind(|(_, id)| is_unhealed(*id) && hits_node(*id));
+        let name = latest.map_or("", |(name, _)| name);
+        Line::new("fault", "", Cell::of(Tone::Bad, name), ROLE_WIDTH)
     }
 
-    fn of_node(&self, node: Address, part: &Part) -> Option<Line> {
-        let (status, place) = (&self.scene.nodes[node.index()], &self.scene.places[node.index()]);
-        let (words, storage) = (&self.session.scenario().protocol.entry().words, || {
-            self.session.storage(&self.scene, node)
+    fn disk(&self, node: Address) -> Option<Line> {
+        let storage = self.session.storage(&self.scene, node)?;
+        let text = match storage.has_commit {
+            Some(true) => "commit".to_owned(),
+            Some(false) => EMPTY.to_owned(),
+            None => self.value_name(storage.on_disk?.get(&KEY).copied()),
+        };
+        Some(labelled("disk", text, 5))
+    }
+
+    /// Returns a node's storage, if its protocol reports what is on the disk.
+    fn storage_with_disk(&self, node: Address) -> Option<Storage> {
+        self.session.storage(&self.scene, node).filter(|storage| storage.on_disk.is_some())
+    }
+
+    /// Reads the vote on a node's disk, of whatever term.
+    fn vote(&self, node: Address) -> Option<Line> {
+        let epoch_word = self.session.scenario().protocol.entry().words.epoch;
+        let text = match self.storage_with_disk(node)?.vote {
+            Some((candidate, term)) => format!("{candidate}, {epoch_word} {term}"),
+            None => "none".to_owned(),
+        };
+        Some(labelled("vote", text, BAR_WIDTH))
+    }
+
+    /// Reads the vote on a node's disk, unless it is from an earlier term.
+    fn current_vote(&self, node: Address) -> Option<Line> {
+        let current_term = self.scene.nodes[node.index()].glance.epoch;
+        let text = match self.storage_with_disk(node)?.vote {
+            Some((candidate, term)) if term >= current_term => candidate.to_string(),
+            _ => "nobody".to_owned(),
+        };
+        Some(Line::new("voted", "voted for", Cell::plain(text), 6))
+    }
+
+    /// Reads the last writes in a node's log. Those not known to be committed are in brackets.
+    fn log(&self, node: Address) -> Option<Line> {
+        let log = self.session.storage(&self.scene, node)?.log?;
+        let newest = &log[log.len().saturating_sub(ENTRIES)..];
+        let entries = newest.iter().map(|&(value, is_committed)| {
+            let name = self.value_name(Some(value));
+            if is_committed { name } else { format!("({name})") }
         });
-        let letters = |values: &[(u64, bool)]| {
-            let entry = |(value, is_committed): &(u64, bool)| {
-                let letter = self.value(Some(*value));
-                if *is_committed { letter } else { format!("({letter})") }
-            };
-            or(values[values.len().saturating_sub(ENTRIES)..].iter().map(entry), EMPTY)
-        };
-        let volatile = match part {
-            Part::Disk => {
-                let stored = storage()?;
-                let text = match stored.has_commit {
-                    Some(has_commit) => if has_commit { "commit" } else { EMPTY }.to_owned(),
-                    None => self.value(stored.on_disk?.get(&KEY).copied()),
-                };
-                return Some(labelled("disk", text, 5));
-            }
-            Part::Vote | Part::Voted if storage()?.on_disk.is_none() => return None,
-            Part::Vote => {
-                let vote =
-                    storage()?.vote.map(|(node, term)| format!("{node}, {} {term}", words.epoch));
-                return Some(Line::new(
-                    "vote",
-                    "vote",
-                    Cell::plain(vote.as_deref().unwrap_or("none")),
-                    BAR,
-                ));
-            }
-            Part::Voted => {
-                let vote = storage()?.vote.filter(|it| it.1 >= status.glance.epoch);
-                let name = vote.map_or_else(|| "nobody".to_owned(), |it| it.0.to_string());
-                return Some(Line::new("voted", "voted for", Cell::plain(name), 6));
-            }
-            Part::Zone => return Some(labelled("zone", &place.zone, 1)),
-            Part::Version => return Some(labelled("version", &place.version, NUMBER)),
-            Part::Fault => return Some(self.fault(node)),
+        Some(labelled("log", join_or(entries, EMPTY), 5))
+    }
+
+    fn suspects(&self, node: Address) -> Line {
+        let suspicions =
+            self.tally.suspicions.iter().filter(|suspicion| suspicion.observer == node);
+        let suspects = suspicions.map(|suspicion| suspicion.suspect.to_string());
+        labelled("suspects", join_or(suspects, "nobody"), 6)
+    }
+
+    fn node_line(&self, node: Address, part: &Part) -> Option<Line> {
+        let place = &self.scene.places[node.index()];
+        match part {
+            Part::Disk => self.disk(node),
+            Part::Vote => self.vote(node),
+            Part::Voted => self.current_vote(node),
+            Part::Zone => Some(labelled("zone", &place.zone, 1)),
+            Part::Version => Some(labelled("version", &place.version, NUMBER_WIDTH)),
+            Part::Fault => Some(self.fault(node)),
             Part::Sent => {
                 let count = self.tally.counts.sent.get(&node).unwrap_or(&0);
-                return Some(labelled("sent", count, NUMBER));
+                Some(labelled("sent", count, NUMBER_WIDTH))
             }
-            Part::Health => return Some(labelled("check", self.verdict(node), 5)),
-            Part::Role => Line::new("role", "", Cell::plain(words.role(status.glance.role)), ROLE),
+            Part::Health => Some(labelled("check", self.health(node), 5)),
+            _ => self.volatile_line(node, part),
+        }
+    }
+
+    /// Reads one of the parts that are blank while their node is down.
+    fn volatile_line(&self, node: Address, part: &Part) -> Option<Line> {
+        let status = &self.scene.nodes[node.index()];
+        let words = &self.session.scenario().protocol.entry().words;
+        let mut line = match part {
+            Part::Role => {
+                Line::new("role", "", Cell::plain(words.role(status.glance.role)), ROLE_WIDTH)
+            }
             Part::Term => Line::new("term", words.epoch, Cell::plain(status.glance.epoch), 2),
-            Part::Log => labelled("log", letters(&storage()?.log?), 5),
+            Part::Log => self.log(node)?,
             Part::Memory => labelled("memory", self.memory(node)?, 5),
-            Part::Queue => labelled("queue", status.inbox, NUMBER),
+            Part::Queue => labelled("queue", status.inbox, NUMBER_WIDTH),
             Part::Timer => {
-                Line::new("timer", "timer", self.timer(node).unwrap_or(Cell::BLANK), BAR)
+                Line::new("timer", "timer", self.timer(node).unwrap_or(Cell::BLANK), BAR_WIDTH)
             }
             Part::Lease => {
-                let column = self.columns(node, Some("lease left")).pop()?;
+                let column = self.column(node, "lease left")?;
                 Line { values: column.values, ..Line::new("lease", "lease", column.cell, 11) }
             }
-            Part::Column(heading) => self.columns(node, Some(heading)).pop()?,
-            Part::Suspects => {
-                let own = self.tally.suspicions.iter().filter(|it| it.0 == node);
-                labelled("suspects", or(own.map(|it| it.1.to_string()), "nobody"), 6)
-            }
+            Part::Column(heading) => self.column(node, heading)?,
+            Part::Suspects => self.suspects(node),
             _ => return None,
         };
-        let is_down = status.life == ProcessState::Down;
-        Some(if is_down { Line { cell: Cell::BLANK, ..volatile } } else { volatile })
+
+        if status.life == ProcessState::Down {
+            line.cell = Cell::BLANK;
+        }
+        Some(line)
     }
 
     fn result(&self, client: Address) -> Line {
-        let Some((_, op, fate)) = self.tally.latest.get(&client) else {
+        let Some(request) = self.tally.latest.get(&client) else {
             return Line::new("result", "", Cell::BLANK, "write A waiting".len());
         };
-        let label = match op {
-            Op::Write { value, .. } => format!("write {}", self.value(Some(*value))),
+        let label = match request.op {
+            Op::Write { value, .. } => format!("write {}", self.value_name(Some(value))),
             Op::Read { .. } => "read   ".to_owned(),
         };
-        let text = match fate {
-            Fate::Waiting => "waiting".to_owned(),
-            Fate::TimedOut => "timed out".to_owned(),
-            Fate::Answered(Outcome::Written) => "ok".to_owned(),
-            Fate::Answered(Outcome::Read(value)) => self.value(*value),
-            Fate::Answered(_) => "rejected".to_owned(),
+        let text = match request.state {
+            RequestState::Waiting => "waiting".to_owned(),
+            RequestState::TimedOut => "timed out".to_owned(),
+            RequestState::Answered(Outcome::Written) => "ok".to_owned(),
+            RequestState::Answered(Outcome::Read(value)) => self.value_name(value),
+            RequestState::Answered(_) => "rejected".to_owned(),
         };
         Line::new("result", &label, Cell::plain(text), "waiting".len())
     }
 
+    /// Shows how often the latest write has been applied.
     fn applied(&self) -> Option<Line> {
-        let writes = self.tally.applied.iter().filter(|it| self.values.value_of(it.0).is_some());
-        let (request, _) = writes.clone().next_back()?;
-        let times = match writes.filter(|it| it.0 == *request).count() {
+        let requests = self.tally.applied.iter().map(|applied| applied.request);
+        let writes = requests.filter(|request| self.values.value_of(*request).is_some());
+        let latest = writes.clone().next_back()?;
+
+        let times = match writes.filter(|write| *write == latest).count() {
             1 => "once".to_owned(),
             2 => "twice".to_owned(),
             times => format!("{times} times"),
         };
-        let label = format!("{} applied", self.value(self.values.value_of(*request)));
+        let label = format!("{} applied", self.value_name(self.values.value_of(latest)));
         Some(Line::new("applied", &label, Cell::plain(times), 5))
     }
 
     /// Returns the ID of a write, if the store looks at IDs.
     pub fn id(&self, request: Request) -> Option<usize> {
-        let has_ids = self.scene.switches.iter().any(|it| (it.0, it.1) == ("idempotency", true));
-        Some(self.tally.writes.iter().position(|it| *it == request).filter(|_| has_ids)? + 1)
+        if !self.scene.switches.contains(&("idempotency", true)) {
+            return None;
+        }
+        let index = self.tally.writes.iter().position(|write| *write == request)?;
+        Some(index + 1)
     }
 
     fn ids(&self) -> Line {
         let ids: BTreeSet<usize> =
-            self.tally.applied.iter().filter_map(|it| self.id(it.0)).collect();
+            self.tally.applied.iter().filter_map(|applied| self.id(applied.request)).collect();
         let newest = ids.iter().skip(ids.len().saturating_sub(ENTRIES)).map(usize::to_string);
-        Line::new("ids", "IDs seen:", Cell::plain(or(newest, "none")), 5)
+        Line::new("ids", "IDs seen:", Cell::plain(join_or(newest, "none")), 5)
     }
 
     /// Returns the latest write in a node's log.
     pub fn last_entry(&self, node: Address) -> Option<String> {
-        Some(self.value(Some(self.session.storage(&self.scene, node)?.log?.last()?.0)))
+        let log = self.session.storage(&self.scene, node)?.log?;
+        let (value, _) = log.last()?;
+        Some(self.value_name(Some(*value)))
     }
 
-    fn of_all(&self, part: &Part) -> Option<Line> {
+    /// Lists the nodes that act as leader and have not crashed.
+    fn leaders(&self) -> impl Iterator<Item = &NodeSnapshot> {
+        let nodes = self.scene.nodes.iter();
+        nodes.filter(|node| node.life != ProcessState::Down && node.glance.role.is_alone())
+    }
+
+    fn newest_leader(&self) -> Option<&NodeSnapshot> {
+        self.leaders().max_by_key(|leader| leader.glance.epoch)
+    }
+
+    fn total(&self, series: Series) -> Line {
+        labelled(series.name(), series.total(self.session, self.tally.counts.since), NUMBER_WIDTH)
+    }
+
+    /// Counts the violations of a property since counting began.
+    fn violation_count(&self, property: &str) -> usize {
+        let first_record = self.tally.counts.first_record;
+        let findings = self.session.signals().filter_map(Signal::raised);
+        findings
+            .filter(|finding| finding.event >= first_record && finding.property == property)
+            .count()
+    }
+
+    /// Reads a part of the whole store, or of all clients.
+    fn group_line(&self, part: &Part) -> Option<Line> {
         let counts = &self.tally.counts;
-        let total =
-            |it: Series| labelled(it.name(), it.total(self.session, counts.since.0), NUMBER);
-        let leaders = self
-            .scene
-            .nodes
-            .iter()
-            .filter(|it| it.life != ProcessState::Down && it.glance.role.is_alone());
-        let leader = leaders.clone().max_by_key(|it| it.glance.epoch).map(|it| it.address);
-        Some(match part {
-            Part::Served => total(Series::Served),
-            Part::Failed => total(Series::Failed),
-            Part::Slow => total(Series::Slow),
+        let line = match part {
+            Part::Served => self.total(Series::Served),
+            Part::Failed => self.total(Series::Failed),
+            Part::Slow => self.total(Series::Slow),
             Part::Slowest => {
-                let slowest = series::slowest(self.session, counts.since.0);
+                let slowest = series::slowest(self.session, counts.since);
                 labelled("slowest", slowest.map_or_else(String::new, durations::span), 6)
             }
             Part::Elections => {
@@ -334,56 +427,59 @@ impl<'a> Reader<'a> {
             }
             Part::Alarms => labelled("alarms", counts.alarms, 2),
             Part::Leader => {
-                labelled("leader", or(leaders.map(|it| it.address.to_string()), "none"), 5)
+                let names = self.leaders().map(|leader| leader.address.to_string());
+                labelled("leader", join_or(names, "none"), 5)
             }
-            Part::Memory => Line::new(
-                "memory",
-                "holds",
-                Cell::plain(leader.and_then(|it| self.memory(it)).unwrap_or_default()),
-                5,
-            ),
+            Part::Memory => {
+                let value = self.newest_leader().and_then(|leader| self.memory(leader.address));
+                Line::new("memory", "holds", Cell::plain(value.unwrap_or_default()), 5)
+            }
             Part::Queue => {
-                labelled("queue", leader.map_or(0, |it| self.scene.nodes[it.index()].inbox), NUMBER)
+                let queued = self.newest_leader().map_or(0, |leader| leader.inbox);
+                labelled("queue", queued, NUMBER_WIDTH)
             }
             Part::Applied => {
                 self.applied().unwrap_or_else(|| Line::new("applied", "", Cell::BLANK, 5))
             }
             Part::Ids => self.ids(),
             Part::Count(label, property) => {
-                let found = self.session.signals().filter_map(Signal::raised);
-                labelled(
-                    label,
-                    found
-                        .filter(|it| it.event >= counts.since.1 && it.property == property)
-                        .count(),
-                    NUMBER,
-                )
+                labelled(label, self.violation_count(property), NUMBER_WIDTH)
             }
             _ => return None,
-        })
+        };
+        Some(line)
     }
 
     /// Reads the parts of `who`, or else those of the whole system. Leaves out a part that it lacks.
     pub fn lines(&self, who: Option<Address>, parts: &[Part]) -> Vec<Line> {
-        let lines = |part: &Part| match (who, part) {
-            (Some(node), Part::Columns) if node.is_node() => self.columns(node, None),
-            (Some(node), Part::State) if node.is_node() => self.main_columns(node),
-            (Some(node), _) if node.is_node() => Vec::from_iter(self.of_node(node, part)),
-            (Some(Address::Monitor(_)), Part::Health) => self.verdicts(),
-            (Some(client), Part::Result) => vec![self.result(client)],
-            (Some(_), _) => Vec::new(),
-            (None, _) => Vec::from_iter(self.of_all(part)),
-        };
-        parts.iter().flat_map(|part| lines(part).into_iter().map(|it| part.typed(it))).collect()
+        let mut lines = Vec::new();
+        for part in parts {
+            for line in self.part_lines(who, part) {
+                lines.push(part.annotate(line));
+            }
+        }
+        lines
+    }
+
+    fn part_lines(&self, who: Option<Address>, part: &Part) -> Vec<Line> {
+        let Some(who) = who else { return Vec::from_iter(self.group_line(part)) };
+        match (who, part) {
+            (Address::Node(_), Part::Columns) => column_lines(self.body(), who, |_| true),
+            (Address::Node(_), Part::State) => self.main_columns(who),
+            (Address::Node(_), _) => Vec::from_iter(self.node_line(who, part)),
+            (Address::Monitor(_), Part::Health) => self.health_lines(),
+            (_, Part::Result) => vec![self.result(who)],
+            _ => Vec::new(),
+        }
     }
 
     /// Lists what the monitors think of each node.
-    fn verdicts(&self) -> Vec<Line> {
-        let verdict = |node: Address| labelled(&node.to_string(), self.verdict(node), 5);
-        self.scene.nodes.iter().map(|it| verdict(it.address)).collect()
+    fn health_lines(&self) -> Vec<Line> {
+        let nodes = self.scene.nodes.iter().map(|node| node.address);
+        nodes.map(|node| labelled(&node.to_string(), self.health(node), 5)).collect()
     }
 
-    fn verdict(&self, node: Address) -> &'static str {
+    fn health(&self, node: Address) -> &'static str {
         if self.tally.unhealthy.contains(&node) { "ALARM" } else { "ok" }
     }
 }

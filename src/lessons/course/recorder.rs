@@ -10,6 +10,7 @@ use super::messages::{Messages, Source};
 use super::one_request::OneRequest;
 use super::parts::{EMPTY, Reader};
 use super::picture::{Actor, Chart, Day, Line, Row, Scene};
+use super::series::whole_seconds;
 use super::services::{Graph, Traffic};
 use super::tally::Tally;
 use super::tolerance;
@@ -22,7 +23,7 @@ use crate::lab::trace_queries::exchanges::What;
 use crate::lab::trace_queries::node_states::{Lasting, StateHistory};
 use crate::lab::trace_queries::pair_sends_and_deliveries::DropPoint;
 use crate::lab::trace_queries::service_traffic::Flow;
-use crate::sim::{Address, EventId, FaultId, Instant, ProcessState, Record};
+use crate::sim::{Address, EventId, FaultId, Instant, ProcessState, Record, Span};
 
 const GAUGE_WIDTH: usize = 4;
 /// The key of `names` for the wall of a partition.
@@ -50,63 +51,139 @@ pub(super) struct Recorder {
     before: BTreeMap<String, String>,
 }
 
-fn gauge(day: &Day, (label, name): &(String, String)) -> Line {
-    let text = day.gauge(name).unwrap_or_default();
-    let width = text.split_once(" of ").map_or(GAUGE_WIDTH, |it| 2 * it.1.len() + " of ".len());
+/// Lists the records from `first` until now.
+fn records_since(session: &Session, first: EventId) -> impl Iterator<Item = &Record> {
+    (first.0..session.next_record().0).filter_map(|id| session.record(EventId(id)))
+}
+
+fn has_services(step: &Step) -> bool {
+    step.cast.iter().any(|member| matches!(member, Member::Services(..)))
+}
+
+/// Returns whether the scene has rows of messages and events.
+fn has_rows(step: &Step) -> bool {
+    step.view == View::Sequence
+        || step.cast.iter().any(|member| matches!(member, Member::Messages(_)))
+}
+
+/// Returns the clients of which the step shows one request.
+fn followed_clients(step: &Step) -> Option<&str> {
+    step.cast.iter().find_map(|member| match member {
+        Member::OneRequest(clients) => Some(clients.as_str()),
+        _ => None,
+    })
+}
+
+/// Reads the incident that the run models, if the cast shows any of it.
+fn read_incident(session: &Session, step: &Step) -> Option<IncidentRun> {
+    if !step.cast.iter().any(Member::is_of_incident) {
+        return None;
+    }
+    let incident = incidents::of(session.scenario())?;
+    Some(IncidentRun::from_session(incident, session))
+}
+
+fn gauge_line(day: &Day, label: &str, gauge: &str) -> Line {
+    let text = day.gauge(gauge).unwrap_or_default();
+    let width = match text.split_once(" of ") {
+        Some((_, total)) => 2 * total.len() + " of ".len(),
+        None => GAUGE_WIDTH,
+    };
     Line { values: Values::Measure, ..Line::new(label, label, Cell::plain(text), width) }
 }
 
-fn actors(source: Source<'_>, day: Option<&Day>, graph: Option<&Graph<'_>>) -> Vec<Actor> {
-    let (Source { session, step, reader, .. }, mut actors) = (source, Vec::new());
+/// Makes the actor for a place of an incident. Without an incident, it has no gauges.
+fn place_actor(day: Option<&Day>, name: &str, gauges: &[(String, String)]) -> Actor {
+    let lines = match day {
+        Some(day) => gauges.iter().map(|(label, gauge)| gauge_line(day, label, gauge)).collect(),
+        None => Vec::new(),
+    };
+    Actor::new(name, lines)
+}
+
+/// Makes the actor for a node or a client, unless the run has no such node.
+fn process_actor(reader: &Reader<'_>, id: &str, parts: &[Part]) -> Option<Actor> {
+    let address = id.parse().ok().filter(|address| reader.has(*address))?;
+    let lines = reader.lines(Some(address), parts);
+    Some(Actor { state: reader.state(address), ..Actor::new(id, lines) })
+}
+
+/// Makes the actors of a step's cast.
+fn read_actors(
+    session: &Session,
+    step: &Step,
+    reader: &Reader<'_>,
+    day: Option<&Day>,
+    graph: Option<&Graph<'_>>,
+) -> Vec<Actor> {
+    let mut actors = Vec::new();
     for member in &step.cast {
-        let one = |id: &str, parts| {
-            let who = id.parse().ok().filter(|it| reader.has(*it))?;
-            Some(Actor {
-                state: reader.state(who),
-                ..Actor::new(id, reader.lines(Some(who), parts))
-            })
-        };
         match member {
-            Member::Client(id, parts) | Member::Node(id, parts) => actors.extend(one(id, parts)),
-            Member::Nodes(ids, parts) => actors.extend(ids.iter().filter_map(|id| one(id, parts))),
+            Member::Client(id, parts) | Member::Node(id, parts) => {
+                actors.extend(process_actor(reader, id, parts));
+            }
+            Member::Nodes(ids, parts) => {
+                actors.extend(ids.iter().filter_map(|id| process_actor(reader, id, parts)));
+            }
             Member::All(parts) => {
-                let ids = (1..=session.scenario().nodes).map(|it| Address::Node(it).to_string());
-                actors.extend(ids.filter_map(|id| one(&id, parts)));
+                for node in (1..=session.scenario().nodes).map(Address::Node) {
+                    actors.extend(process_actor(reader, &node.to_string(), parts));
+                }
             }
             Member::Services(names, parts) => {
-                actors.extend(names.iter().filter_map(|it| Some(graph?.actor(it, parts))));
+                if let Some(graph) = graph {
+                    actors.extend(names.iter().map(|name| graph.actor(name, parts)));
+                }
             }
             Member::Tolerance { of, against, beyond } => {
-                actors.extend(
-                    of.iter().filter_map(|it| tolerance::actor(it, against, *beyond, &step.names)),
-                );
+                for (protocol, assumes) in of {
+                    actors.extend(tolerance::actor(
+                        protocol,
+                        assumes,
+                        against,
+                        *beyond,
+                        &step.names,
+                    ));
+                }
             }
             Member::Unseen(id) => actors.push(Actor::new(id, Vec::new())),
             Member::Store(parts) => actors.push(Actor::new("store", reader.lines(None, parts))),
             Member::Clients(parts) => actors.push(Actor::new("clients", reader.lines(None, parts))),
-            Member::Place(name, gauges) => {
-                let lines = day.iter().flat_map(|day| gauges.iter().map(|it| gauge(day, it)));
-                actors.push(Actor::new(name, lines.collect()));
-            }
+            Member::Place(name, gauges) => actors.push(place_actor(day, name, gauges)),
             _ => {}
         }
     }
-    let (nodes, mut before) = (actors.iter().map(Actor::node).collect::<Vec<_>>(), None);
-    for (actor, &who) in actors.iter_mut().zip(&nodes) {
-        let is_near =
-            |own, other: &Option<Address>| other.is_some_and(|it| !reader.is_cut(own, it));
-        actor.side = who.and_then(|own| nodes.iter().position(|other| is_near(own, other)));
-        actor.is_walled = before.zip(who).is_some_and(|(a, b)| reader.is_cut(a, b));
-        before = who;
+
+    add_partitions(reader, &mut actors);
+    add_layout(step, reader, &mut actors);
+    actors
+}
+
+/// Notes each node's side of a partition, and whether one separates it from the actor before it.
+fn add_partitions(reader: &Reader<'_>, actors: &mut [Actor]) {
+    let nodes: Vec<Option<Address>> = actors.iter().map(Actor::node).collect();
+    for (index, actor) in actors.iter_mut().enumerate() {
+        let Some(node) = nodes[index] else { continue };
+        actor.side =
+            nodes.iter().position(|other| other.is_some_and(|other| !reader.is_cut(node, other)));
+        if let Some(Some(previous)) = nodes[..index].last() {
+            actor.is_walled = reader.is_cut(*previous, node);
+        }
+    }
+}
+
+/// Gives each actor the seat, the zone and the name that the step asks for.
+fn add_layout(step: &Step, reader: &Reader<'_>, actors: &mut [Actor]) {
+    let has_zones = step.cast.contains(&Member::Zones);
+    for actor in actors {
         actor.seat = step.seat(&actor.id);
-        let has_zones = step.cast.contains(&Member::Zones);
-        actor.zone =
-            who.filter(|_| has_zones).map(|it| reader.scene.places[it.index()].zone.clone());
+        if has_zones && let Some(node) = actor.node() {
+            actor.zone = Some(reader.scene.places[node.index()].zone.clone());
+        }
         if let Some(name) = step.names.get(&actor.id) {
             actor.name.clone_from(name);
         }
     }
-    actors
 }
 
 /// Adds a row for each link between two places of an incident.
@@ -126,20 +203,51 @@ fn add_links(step: &Step, scene: &mut Scene) {
     }
 }
 
+/// Lists the failure models of a cast with their notes, the widest first.
 fn models(step: &Step) -> Vec<(Model, String)> {
-    let lists = step
-        .cast
-        .iter()
-        .filter_map(|it| if let Member::Models(all) = it { Some(all) } else { None });
-    let sorted: BTreeMap<Model, String> = lists.flatten().cloned().collect();
+    let mut sorted = BTreeMap::new();
+    for member in &step.cast {
+        if let Member::Models(models) = member {
+            sorted.extend(models.iter().cloned());
+        }
+    }
     sorted.into_iter().collect()
 }
 
-/// Returns the clients of which the step shows one request.
-fn followed(step: &Step) -> Option<&str> {
-    step.cast
-        .iter()
-        .find_map(|it| if let Member::OneRequest(name) = it { Some(&**name) } else { None })
+/// Adds the rows for the records from `first` on: the chosen ones, and those of a `OneRequest`.
+fn record_rows(
+    messages: &mut Messages,
+    request: &mut OneRequest,
+    source: Source<'_>,
+    graph: Option<&Graph<'_>>,
+    first: EventId,
+) {
+    let Source { session, step, actors, .. } = source;
+    for record in records_since(session, first) {
+        messages.observe(source, record);
+        if let Some(graph) = graph
+            && let Some(clients) = followed_clients(step)
+        {
+            let row = request.observe(session, &graph.flow.layout, clients, actors, record);
+            messages.rows.extend(row);
+        }
+    }
+}
+
+/// Labels the row for a part that has changed, such as `term 1 → 2`.
+fn change_label(previous: &Line, line: &Line) -> String {
+    if let Cell::Votes { have, needed, label } = &line.cell
+        && !label.is_empty()
+    {
+        return format!("{have} of {needed} {label}");
+    }
+
+    let had_value = !["", EMPTY].contains(&previous.value().as_str());
+    if had_value && previous.is_state && line.is_state {
+        format!("{} → {}", previous.text(), line.value())
+    } else {
+        line.text()
+    }
 }
 
 impl Recorder {
@@ -150,7 +258,9 @@ impl Recorder {
     /// Lists the headings of the protocol's table at this moment.
     pub fn headings(&self, session: &Session) -> Vec<String> {
         match Reader::new(session, &self.tally, &self.faults).body() {
-            Some(Body::Table(table)) => table.columns.iter().map(|it| it.heading.clone()).collect(),
+            Some(Body::Table(table)) => {
+                table.columns.iter().map(|column| column.heading.clone()).collect()
+            }
             _ => Vec::new(),
         }
     }
@@ -162,7 +272,8 @@ impl Recorder {
     /// Forgets the messages and changes so far. From now on, `words` choose the messages, if any.
     pub fn show(&mut self, words: Vec<String>) {
         self.begin_moves();
-        (self.messages.rows, self.messages.words) = (Vec::new(), words);
+        self.messages.rows.clear();
+        self.messages.words = words;
     }
 
     /// Forgets what the step before has shown and counted.
@@ -176,114 +287,118 @@ impl Recorder {
     pub fn begin_moves(&mut self) {
         self.messages.age();
         self.first_new = self.next;
-        let states = self.shown.iter().filter(|it| it.1.is_state);
+        let states = self.shown.iter().filter(|(_, line)| line.is_state);
         self.before = states.map(|(id, line)| (id.clone(), line.value())).collect();
     }
 
     /// Passes over the records so far, and forgets the rows.
     pub fn skip(&mut self, session: &Session) {
-        let passed = (self.next.0..session.next_record().0).map(EventId);
-        passed.filter_map(|id| session.record(id)).for_each(|it| self.history.observe(it));
-        (self.next, self.messages.rows) = (session.next_record(), Vec::new());
+        for record in records_since(session, self.next) {
+            self.history.observe(record);
+        }
+        self.next = session.next_record();
+        self.messages.rows.clear();
     }
 
     /// Notes what the latest moves have changed. A sequence diagram has no place for the parts, so
     /// it gets a row for each change.
     fn note_changes(&mut self, view: View, first: EventId, actors: &mut [Actor]) {
-        for (from, actor) in actors.iter_mut().enumerate() {
-            if let Some(node) = actor.node().filter(|_| actor.state == ProcessState::Up) {
+        for (index, actor) in actors.iter_mut().enumerate() {
+            if let Some(node) = actor.node()
+                && actor.state == ProcessState::Up
+            {
                 actor.was = self.history.left_since(node, self.first_new);
             }
+
             for line in &mut actor.lines {
-                let (id, value) = (format!("{}.{}", actor.id, line.id), line.value());
-                // A crashed node has no such value, and the one before the crash is what matters.
-                if value.is_empty() {
-                    self.shown.entry(id).or_insert_with(|| line.clone());
-                    continue;
-                }
-                let before = self.before.entry(id.clone()).or_insert_with(|| value.clone());
-                line.before =
-                    (line.is_state && !["", NONE].contains(&&**before) && *before != value)
-                        .then(|| before.clone());
-                let last = self.shown.insert(id.clone(), line.clone());
+                let id = format!("{}.{}", actor.id, line.id);
+                let Some(previous) = self.track_line(&id, line) else { continue };
+
                 let is_idle = matches!(line.cell, Cell::Text(Tone::Muted, _))
                     || actor.state == ProcessState::Down;
-                let is_new = last.as_ref().is_some_and(|it| it.text() != line.text());
-                if view != View::Sequence || is_idle || !is_new {
-                    continue;
+                if view == View::Sequence && !is_idle && previous.text() != line.text() {
+                    let row = Row::new(index, Vec::new(), change_label(&previous, line));
+                    self.messages
+                        .add_change(Row { part: Some(id), stage: line.stage, ..row }, first);
                 }
-                let had_value = |it: &Line| it.is_state && !["", EMPTY].contains(&&*it.value());
-                let text = match (&line.cell, last.filter(|it| line.is_state && had_value(it))) {
-                    (Cell::Votes { have, needed, label }, _) if !label.is_empty() => {
-                        format!("{have} of {needed} {label}")
-                    }
-                    (_, Some(last)) => format!("{} → {value}", last.text()),
-                    (_, None) => line.text(),
-                };
-
-                let row = Row::new(from, Vec::new(), text);
-                self.messages.add_change(Row { part: Some(id), stage: line.stage, ..row }, first);
             }
         }
+    }
+
+    /// Remembers a line, and fills in its value before the latest moves if they have changed it.
+    /// Returns the line that it replaces. A blank line replaces none.
+    fn track_line(&mut self, id: &str, line: &mut Line) -> Option<Line> {
+        let value = line.value();
+        // A crashed node has no such value, and the one before the crash is what matters.
+        if value.is_empty() {
+            self.shown.entry(id.to_owned()).or_insert_with(|| line.clone());
+            return None;
+        }
+
+        let before = self.before.entry(id.to_owned()).or_insert_with(|| value.clone());
+        let had_value = !["", NONE].contains(&before.as_str());
+        let has_changed = line.is_state && had_value && *before != value;
+        line.before = has_changed.then(|| before.clone());
+
+        self.shown.insert(id.to_owned(), line.clone())
+    }
+
+    /// Lists the records at which a lifeline needs a state: both ends of each row, the record before
+    /// each of those, and the end of the run.
+    fn lifeline_records(&self) -> BTreeSet<EventId> {
+        let mut records = BTreeSet::from([EventId(u32::MAX)]);
+        for row in &self.messages.rows {
+            let start = if let What::Message(passage) = row.what { passage.sent } else { row.at };
+            for id in [start, row.at] {
+                records.insert(EventId(id.0.saturating_sub(1)));
+                records.insert(id);
+            }
+        }
+        records
     }
 
     /// Adds what heads each node's lifeline, and its lasting states over the rows.
     fn add_lifelines(&self, session: &Session, step: &Step, actors: &mut [Actor]) {
-        let scene = session.scene();
-        let first = |row: &Row| if let What::Message(it) = row.what { it.sent } else { row.at };
-        let edges = self.messages.rows.iter().flat_map(|row| [first(row), row.at]);
-        let around = edges.flat_map(|id| [EventId(id.0.saturating_sub(1)), id]);
-        let times: BTreeSet<EventId> = around.chain([EventId(u32::MAX)]).collect();
-        for actor in
-            actors.iter_mut().filter(|it| !step.cast.contains(&Member::Unseen(it.id.clone())))
-        {
-            let Ok(who) = actor.id.parse() else { continue };
-            actor.standing = session.standing_of(&scene, who);
-            // A heading names the leader, and a bar for that would compete with those of faults.
-            let is_shown = |it: &Lasting| !matches!(it, Lasting::Leads | Lasting::StaleLeader);
-            let state = |id: &EventId| (*id, self.history.lasting(who, *id).filter(is_shown));
-            actor.states = times.iter().map(state).collect();
-            actor.states.dedup_by_key(|it| it.1);
+        let world = session.scene();
+        let records = self.lifeline_records();
+        // A heading names the leader, and a bar for that would compete with those of faults.
+        let has_bar = |state: &Lasting| !matches!(state, Lasting::Leads | Lasting::StaleLeader);
+
+        for actor in actors {
+            if step.cast.contains(&Member::Unseen(actor.id.clone())) {
+                continue;
+            }
+            let Ok(address) = actor.id.parse() else { continue };
+            actor.standing = session.standing_of(&world, address);
+            actor.states = records
+                .iter()
+                .map(|&id| (id, self.history.lasting(address, id).filter(has_bar)))
+                .collect();
+            actor.states.dedup_by_key(|(_, state)| *state);
         }
     }
 
-    /// Adds the charts, which show the run over time.
-    fn add_charts<'a>(
-        &mut self,
-        session: &Session,
-        step: &Step,
-        records: &(impl Iterator<Item = &'a Record> + Clone),
-        scene: &mut Scene,
-    ) {
-        let (since, now) = (self.tally.counts.since.0, session.clock());
+    /// Adds the charts, which show the run over time. The records from `first` on are new.
+    fn add_charts(&mut self, session: &Session, step: &Step, first: EventId, scene: &mut Scene) {
         for member in &step.cast {
             match member {
                 Member::Chart { of, over, top } => {
-                    let seconds = (over.0 / 1_000_000).max(1) as usize;
-                    let series =
-                        |it: &Series| (it.name(), it.rates(session, (since, now), seconds));
-                    // The chart must agree with the rates on the arrows between services.
-                    let has_services =
-                        step.cast.iter().any(|it| matches!(it, Member::Services(..)));
-                    let window = if has_services { (WINDOW.0 / 1_000_000) as usize } else { 1 };
-                    scene.chart = Some(Chart {
-                        window,
-                        seconds,
-                        top: *top,
-                        series: of.iter().map(series).collect(),
-                    });
+                    scene.chart = Some(self.rate_chart(session, step, of, *over, *top));
                 }
                 Member::Curve => {
-                    if let Some(Body::Curve(curve)) =
-                        Reader::new(session, &self.tally, &self.faults).body()
-                    {
+                    let reader = Reader::new(session, &self.tally, &self.faults);
+                    if let Some(Body::Curve(curve)) = reader.body() {
                         scene.curve = Some(curve.clone());
                     }
                 }
                 Member::Heartbeats { of, over, top, shows } => {
-                    let found = of.parse().ok().and_then(|it| heartbeats::detection(session, it));
-                    let Some(detection) = found else { continue };
-                    records.clone().for_each(|it| self.heartbeats.observe(it, &detection));
+                    let Ok(subject) = of.parse() else { continue };
+                    let Some(detection) = heartbeats::detection(session, subject) else { continue };
+                    for record in records_since(session, first) {
+                        self.heartbeats.observe(record, &detection);
+                    }
+
+                    let now = session.clock();
                     let (timeline, detector) =
                         self.heartbeats.read(now, &detection, shows, &self.faults);
                     let start = Instant(now.0.saturating_sub(over.0));
@@ -295,37 +410,53 @@ impl Recorder {
         }
     }
 
-    /// `stored` is the incident so far, if the session has been left behind.
-    pub fn capture(
-        &mut self,
+    fn rate_chart(
+        &self,
         session: &Session,
         step: &Step,
-        stored: Option<IncidentRun>,
-    ) -> Scene {
+        of: &[Series],
+        over: Span,
+        top: u64,
+    ) -> Chart {
+        let period = (self.tally.counts.since, session.clock());
+        let seconds = whole_seconds(over).max(1) as usize;
+        let series =
+            of.iter().map(|series| (series.name(), series.rates(session, period, seconds)));
+        // The chart must agree with the rates on the arrows between services.
+        let window = if has_services(step) { whole_seconds(WINDOW) as usize } else { 1 };
+        Chart { window, seconds, top, series: series.collect() }
+    }
+
+    /// Takes in the records that are new since the last capture. Returns the first of them.
+    fn catch_up(&mut self, session: &Session) -> EventId {
         let first = std::mem::replace(&mut self.next, session.next_record());
-        let records = (first.0..self.next.0).filter_map(|id| session.record(EventId(id)));
-        for record in records.clone() {
+        for record in records_since(session, first) {
             self.tally.observe(record);
             self.history.observe(record);
             if session.scenario().services().is_some() {
                 self.traffic.observe(session, record);
             }
         }
-        let has = |is_meant: fn(&Member) -> bool| step.cast.iter().any(is_meant);
-        let incident = stored.or_else(|| {
-            let incident =
-                has(Member::is_of_incident).then(|| incidents::of(session.scenario()))??;
-            Some(IncidentRun::from_session(incident, session))
-        });
-        let day = incident.map(|run| Day { run });
+        first
+    }
+
+    /// Reads what the step's cast shows of the run now. `stored` is the incident so far, if the
+    /// session has been left behind.
+    pub fn capture(
+        &mut self,
+        session: &Session,
+        step: &Step,
+        stored: Option<IncidentRun>,
+    ) -> Scene {
+        let first = self.catch_up(session);
+
+        let day = stored.or_else(|| read_incident(session, step)).map(|run| Day { run });
         let reader = Reader::new(session, &self.tally, &self.faults);
-        let flow =
-            has(|it| matches!(it, Member::Services(..))).then(|| Flow::of(session)).flatten();
+        let flow = if has_services(step) { Flow::of(session) } else { None };
         let graph = flow.map(|flow| Graph { session, scene: &reader.scene, flow });
-        let source = Source { session, step, reader: &reader, actors: &[] };
         let mut scene = Scene {
             title: self.title.clone(),
-            actors: actors(source, day.as_ref(), graph.as_ref()),
+            actors: read_actors(session, step, &reader, day.as_ref(), graph.as_ref()),
             models: models(step),
             wall: step.names.get(WALL).cloned(),
             shows_epochs: step.has_part(&Part::Term) || step.has_part(&Part::Lease),
@@ -333,27 +464,27 @@ impl Recorder {
             day,
             ..Scene::default()
         };
-        let has_rows = step.view == View::Sequence || has(|it| matches!(it, Member::Messages(_)));
-        for record in records.clone().filter(|_| has_rows) {
-            self.messages.observe(Source { actors: &scene.actors, ..source }, record);
-            if let Some((graph, clients)) = graph.as_ref().zip(followed(step)) {
-                let (run, cast) = ((session, &graph.flow.layout), (clients, &scene.actors[..]));
-                self.messages.rows.extend(self.request.observe(run, cast, record));
-            }
+
+        let source = Source { session, step, reader: &reader, actors: &scene.actors };
+        if has_rows(step) {
+            record_rows(&mut self.messages, &mut self.request, source, graph.as_ref(), first);
         }
-        let traffic = graph.filter(|_| step.view == View::Boxes);
-        let traffic = traffic.map(|it| self.traffic.arrows(&it, &scene.actors));
-        let is_sequence = step.view == View::Sequence;
         let held =
-            is_sequence.then(|| self.messages.held(Source { actors: &scene.actors, ..source }));
-        self.add_charts(session, step, &records, &mut scene);
-        // The chain's conditions may be about the traffic.
-        scene.rows = traffic;
+            if step.view == View::Sequence { self.messages.held(source) } else { Vec::new() };
+
+        // The chain's conditions may be about the traffic, so that comes first.
+        if let Some(graph) = &graph
+            && step.view == View::Boxes
+        {
+            scene.rows = Some(self.traffic.arrows(graph, &scene.actors));
+        }
+        self.add_charts(session, step, first, &mut scene);
         self.conditions.add_chain(session, step, &self.faults, &mut scene);
         self.note_changes(step.view, first, &mut scene.actors);
-        if has_rows {
+
+        if has_rows(step) {
             scene.wanted.clone_from(&self.messages.wanted);
-            scene.rows = Some([self.messages.rows.clone(), held.unwrap_or_default()].concat());
+            scene.rows = Some([self.messages.rows.clone(), held].concat());
         }
         self.conditions.add_marks(step, &mut scene);
         if matches!(step.view, View::Sequence | View::SequenceAndTable) {

@@ -7,6 +7,10 @@ use crate::lab::Session;
 use crate::lab::session::request_log::AttemptEvent;
 use crate::sim::{CallEvent, CallFailure, EventKind, Instant, Record, Span};
 
+pub(super) const fn whole_seconds(span: Span) -> u64 {
+    span.0 / 1_000_000
+}
+
 fn is_stopped(record: &Record) -> bool {
     matches!(record.what, EventKind::Call(CallEvent::Failed { why: CallFailure::BreakerOpen, .. }))
 }
@@ -16,7 +20,7 @@ fn stopped_rates(session: &Session, start: Instant, seconds: u64) -> Vec<u64> {
     let mut rates = vec![0; seconds as usize];
     for record in session.newest_records().take_while(|record| record.at >= start) {
         if is_stopped(record)
-            && let Some(rate) = rates.get_mut((record.at.since(start).0 / 1_000_000) as usize)
+            && let Some(rate) = rates.get_mut(whole_seconds(record.at.since(start)) as usize)
         {
             *rate += 1;
         }
@@ -38,7 +42,8 @@ impl Series {
 
     /// Returns the count from `since` until now.
     pub(super) fn total(self, session: &Session, since: Instant) -> u64 {
-        let (log, next) = (session.requests(), session.next_record());
+        let log = session.requests();
+        let next = session.next_record();
         match self {
             Series::Requests => log.attempts(AttemptEvent::First, since, next) as u64,
             Series::Retries => log.attempts(AttemptEvent::Retry, since, next) as u64,
@@ -46,8 +51,8 @@ impl Series {
             Series::Failed => log.counts(since, next).failed().into(),
             Series::Slow => log.counts(since, next).slow.into(),
             Series::Stopped => {
-                let records = session.newest_records().take_while(|it| it.at >= since);
-                records.filter(|it| is_stopped(it)).count() as u64
+                let records = session.newest_records().take_while(|record| record.at >= since);
+                records.filter(|record| is_stopped(record)).count() as u64
             }
         }
     }
@@ -59,32 +64,39 @@ impl Series {
         (start, end): (Instant, Instant),
         seconds: usize,
     ) -> Vec<u64> {
-        let whole = end.since(start).0 / 1_000_000;
-        let first = whole.saturating_sub(seconds as u64);
+        let end_second = whole_seconds(end.since(start));
+        let first_second = end_second.saturating_sub(seconds as u64);
         if self == Series::Stopped {
-            return stopped_rates(session, start + Span::secs(first), whole - first);
+            let since = start + Span::secs(first_second);
+            return stopped_rates(session, since, end_second - first_second);
         }
-        let edges = first..=whole;
-        let totals: Vec<u64> =
-            edges.map(|second| self.total(session, start + Span::secs(second))).collect();
+
+        // Each total runs until now, so two neighbours differ by the count of one second.
+        let totals: Vec<u64> = (first_second..=end_second)
+            .map(|second| self.total(session, start + Span::secs(second)))
+            .collect();
         totals.windows(2).map(|pair| pair[0] - pair[1]).collect()
     }
 }
 
 /// Returns the latency of the slowest response from `since` until now.
 pub(super) fn slowest(session: &Session, since: Instant) -> Option<Span> {
-    let finished = session.requests().newest(session.next_record());
-    let served = finished.take_while(|it| it.at >= since).filter(|it| !it.status.is_failed());
-    served.map(|it| it.latency).max()
+    let newest_first = session.requests().newest(session.next_record());
+    newest_first
+        .take_while(|request| request.at >= since)
+        .filter(|request| !request.status.is_failed())
+        .map(|request| request.latency)
+        .max()
 }
 
 impl Chart {
     /// Reads the new requests, the retries and the requests served in a period of any run.
     pub(crate) fn of_load(session: &Session, (start, end): (Instant, Instant)) -> Chart {
-        let seconds = (end.since(start).0 / 1_000_000).max(1) as usize;
+        let seconds = whole_seconds(end.since(start)).max(1) as usize;
+        let period_so_far = (start, session.clock().min(end));
         let series = [Series::Requests, Series::Retries, Series::Served]
-            .map(|it| (it.name(), it.rates(session, (start, session.clock().min(end)), seconds)));
-        let top = series.iter().flat_map(|it| &it.1).copied().max().unwrap_or(0);
+            .map(|series| (series.name(), series.rates(session, period_so_far, seconds)));
+        let top = series.iter().flat_map(|(_, rates)| rates).copied().max().unwrap_or(0);
         Chart { window: 1, seconds, top, series: series.into() }
     }
 

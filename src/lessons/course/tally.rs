@@ -1,4 +1,4 @@
-//! What only the trace of a run can tell: elections, alarms and the fate of each client's request.
+//! What only the trace of a run can tell: elections, alarms and the state of each client's request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,16 +10,38 @@ use crate::sim::{
 };
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Fate {
+pub(super) enum RequestState {
     Waiting,
     TimedOut,
     Answered(Outcome),
 }
 
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LatestRequest {
+    serial: u32,
+    pub op: Op,
+    pub state: RequestState,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Suspicion {
+    pub observer: Address,
+    pub suspect: Address,
+}
+
+/// A request that the leader has executed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Applied {
+    pub request: Request,
+    /// The event that made the leader execute it.
+    cause: Option<EventId>,
+}
+
 /// What has happened since counting began.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Counts {
-    pub since: (Instant, EventId),
+    pub since: Instant,
+    pub first_record: EventId,
     pub elections: u64,
     pub alarms: u64,
     /// The number of messages that each node has sent to other nodes.
@@ -29,75 +51,98 @@ pub(super) struct Counts {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tally {
     pub counts: Counts,
-
-    pub latest: BTreeMap<Address, (u32, Op, Fate)>,
+    /// Each client's latest request.
+    pub latest: BTreeMap<Address, LatestRequest>,
     /// The clients' writes, in the order in which they began.
     pub writes: Vec<Request>,
-    /// Each observer, with a node that it suspects.
-    pub suspicions: BTreeSet<(Address, Address)>,
+    pub suspicions: BTreeSet<Suspicion>,
     pub unhealthy: BTreeSet<Address>,
     /// The node that was elected last.
     pub leader: Option<Address>,
-    /// The requests that the leader has executed, in order, with the event that made it do so.
-    pub applied: Vec<(Request, Option<EventId>)>,
+    /// In the order of execution.
+    pub applied: Vec<Applied>,
 }
 
 impl Tally {
     pub fn restart(&mut self, session: &Session) {
-        self.counts =
-            Counts { since: (session.clock(), session.next_record()), ..Counts::default() };
-    }
-
-    fn end(&mut self, call: CallId, fate: Fate) {
-        let latest = self.latest.get_mut(&call.client);
-        if let Some((serial, _, known @ Fate::Waiting)) = latest
-            && *serial == call.serial
-        {
-            *known = fate;
-        }
+        self.counts = Counts {
+            since: session.clock(),
+            first_record: session.next_record(),
+            ..Counts::default()
+        };
     }
 
     pub fn observe(&mut self, record: &Record) {
-        use {ClientReport as C, ProtocolEvent as P};
         let Some(who) = record.who else { return };
-        let (cause, is_client) =
-            (record.because.first().map(|it| it.id()), matches!(who, Address::Client(_)));
+        let cause = record.because.first().map(|parent| parent.id());
         match record.what {
-            EventKind::Client(C::Called { call, op }) if is_client => {
-                self.latest.insert(who, (call.serial, op, Fate::Waiting));
-                self.writes.extend(matches!(op, Op::Write { .. }).then_some((who, call.serial)));
-            }
-
-            EventKind::Client(C::Returned { call, outcome, .. }) => {
-                self.end(call, Fate::Answered(outcome));
-            }
-            EventKind::Client(C::GaveUp { call, .. }) => self.end(call, Fate::TimedOut),
-            EventKind::Client(C::Judged { node, healthy: true, .. }) => {
-                _ = self.unhealthy.remove(&node);
-            }
-            EventKind::Client(C::Judged { node, .. }) => {
-                self.counts.alarms += u64::from(self.unhealthy.insert(node));
-            }
+            EventKind::Client(ref report) => self.observe_report(who, report),
             EventKind::Sent { to, .. } if to.is_node() => {
                 *self.counts.sent.entry(who).or_default() += 1;
             }
-            EventKind::Noted(P::Suspects(node)) => _ = self.suspicions.insert((who, node)),
-            EventKind::Noted(P::Trusts(node)) => _ = self.suspicions.remove(&(who, node)),
-            EventKind::Life(ProcessState::Down) => self.suspicions.retain(|it| it.0 != who),
-            EventKind::Noted(P::Role { role, .. }) if role.is_alone() => {
+            EventKind::Noted(ProtocolEvent::Suspects(suspect)) => {
+                self.suspicions.insert(Suspicion { observer: who, suspect });
+            }
+            EventKind::Noted(ProtocolEvent::Trusts(suspect)) => {
+                self.suspicions.remove(&Suspicion { observer: who, suspect });
+            }
+            EventKind::Life(ProcessState::Down) => {
+                self.suspicions.retain(|suspicion| suspicion.observer != who);
+            }
+            EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.is_alone() => {
                 self.leader = Some(who);
                 self.counts.elections += 1;
             }
-            EventKind::Noted(P::Decided { entry, .. }) if self.leader == Some(who) => {
-                self.applied.extend(CallId::of_key(entry.value).map(|it| (it, cause)));
-            }
-            _ => {
-                if let Some((_, decision)) =
-                    record.decision().filter(|it| it.1.kind == DecisionKind::IgnoresDuplicate)
-                {
-                    self.applied.pop_if(|it| (Some(it.0), it.1) == (decision.request, cause));
+            EventKind::Noted(ProtocolEvent::Decided { entry, .. }) if self.leader == Some(who) => {
+                if let Some(request) = CallId::of_key(entry.value) {
+                    self.applied.push(Applied { request, cause });
                 }
             }
+            _ => {
+                // A duplicate is decided like any other request, but then it is not executed.
+                if let Some((_, decision)) = record.decision()
+                    && decision.kind == DecisionKind::IgnoresDuplicate
+                {
+                    self.applied.pop_if(|last| {
+                        Some(last.request) == decision.request && last.cause == cause
+                    });
+                }
+            }
+        }
+    }
+
+    /// Takes in what a client or a monitor reports.
+    fn observe_report(&mut self, who: Address, report: &ClientReport) {
+        match *report {
+            ClientReport::Called { call, op } if matches!(who, Address::Client(_)) => {
+                let serial = call.serial;
+                self.latest.insert(who, LatestRequest { serial, op, state: RequestState::Waiting });
+                if matches!(op, Op::Write { .. }) {
+                    self.writes.push((who, serial));
+                }
+            }
+            ClientReport::Returned { call, outcome, .. } => {
+                self.end_request(call, RequestState::Answered(outcome));
+            }
+            ClientReport::GaveUp { call, .. } => self.end_request(call, RequestState::TimedOut),
+            ClientReport::Judged { node, healthy: true, .. } => {
+                self.unhealthy.remove(&node);
+            }
+            ClientReport::Judged { node, .. } => {
+                let is_new_alarm = self.unhealthy.insert(node);
+                self.counts.alarms += u64::from(is_new_alarm);
+            }
+            _ => {}
+        }
+    }
+
+    /// Records how a request ended, if it is its client's latest and has not ended before.
+    fn end_request(&mut self, call: CallId, state: RequestState) {
+        if let Some(latest) = self.latest.get_mut(&call.client)
+            && latest.serial == call.serial
+            && matches!(latest.state, RequestState::Waiting)
+        {
+            latest.state = state;
         }
     }
 }

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::picture::{Actor, Line};
+use super::picture::{Actor, ERROR_STAGE, FAILURE_STAGE, Line};
 use super::values::Values;
 use crate::experiments::tolerance::{Strength, Verdict, classes, protocols, row};
 use crate::lab::session::diagram::{Cell, Tone};
 
 const WORDS: [&str; Verdict::ALL.len()] = {
-    let (mut words, mut index) = ([""; Verdict::ALL.len()], 0);
+    let mut words = [""; Verdict::ALL.len()];
+    let mut index = 0;
     while index < words.len() {
         words[index] = Verdict::ALL[index].word();
         index += 1;
@@ -18,29 +19,44 @@ const WORDS: [&str; Verdict::ALL.len()] = {
 
 /// Makes the row of a protocol, with a verdict against each of the failure classes.
 pub(super) fn actor(
-    (protocol, assumes): &(String, String),
+    protocol: &str,
+    assumes: &str,
     against: &[String],
     is_beyond: bool,
     names: &BTreeMap<String, String>,
 ) -> Option<Actor> {
+    let mut lines = Vec::new();
+    if !assumes.is_empty() {
+        let line = Line::new("assumes", "assumes", Cell::plain(assumes), 0);
+        lines.push(Line { values: Values::Fixed, ..line });
+    }
     let strength = if is_beyond { Strength::BeyondBound } else { Strength::OneFault };
-    let verdict = |name: &String| {
-        let class = classes().find(|it| it.name == name)?;
-        let verdict = row(protocol, strength).find(|it| it.class == *name)?.verdict;
-        let (tone, stage) = match verdict {
-            Verdict::Tolerated => (Tone::Good, None),
-            Verdict::Degraded => (Tone::Plain, None),
-            Verdict::ReadOnly | Verdict::Blocks => (Tone::Plain, Some(1)),
-            Verdict::Unsafe => (Tone::Plain, Some(2)),
-            Verdict::NotApplicable | Verdict::NoBound => (Tone::Muted, None),
-        };
-        let heading = names.get(name).map_or(class.title(), String::as_str);
-        let line = Line::new(name, heading, Cell::of(tone, verdict.word()), 0);
-        Some(Line { values: Values::OneOf(&WORDS), stage, ..line })
+    for class_name in against {
+        lines.extend(verdict_line(protocol, class_name, strength, names));
+    }
+
+    let entry = protocols().find(|entry| entry.name == protocol)?;
+    Some(Actor { name: entry.display_name().to_owned(), ..Actor::new(protocol, lines) })
+}
+
+/// Makes the cell with a protocol's verdict against one failure class.
+fn verdict_line(
+    protocol: &str,
+    class_name: &str,
+    strength: Strength,
+    names: &BTreeMap<String, String>,
+) -> Option<Line> {
+    let class = classes().find(|class| class.name == class_name)?;
+    let verdict = row(protocol, strength).find(|cell| cell.class == class_name)?.verdict;
+    let (tone, stage) = match verdict {
+        Verdict::Tolerated => (Tone::Good, None),
+        Verdict::Degraded => (Tone::Plain, None),
+        Verdict::ReadOnly | Verdict::Blocks => (Tone::Plain, Some(ERROR_STAGE)),
+        Verdict::Unsafe => (Tone::Plain, Some(FAILURE_STAGE)),
+        Verdict::NotApplicable | Verdict::NoBound => (Tone::Muted, None),
     };
-    let note = Line::new("assumes", "assumes", Cell::plain(assumes), 0);
-    let note = (!assumes.is_empty()).then_some(Line { values: Values::Fixed, ..note });
-    let lines = note.into_iter().chain(against.iter().filter_map(verdict)).collect();
-    let name = protocols().find(|it| it.name == protocol)?.display_name().to_owned();
-    Some(Actor { name, ..Actor::new(protocol, lines) })
+
+    let heading = names.get(class_name).map_or(class.title(), String::as_str);
+    let line = Line::new(class_name, heading, Cell::of(tone, verdict.word()), 0);
+    Some(Line { values: Values::OneOf(&WORDS), stage, ..line })
 }

@@ -1,6 +1,7 @@
 //! Finds the members, parts and names of a lesson that no run of it ever shows.
 
 use std::collections::BTreeSet;
+use std::mem::discriminant;
 use std::sync::Arc;
 
 use super::CourseLesson;
@@ -8,11 +9,12 @@ use super::claim::Claim;
 use super::conditions::message_words;
 use super::evidence::{doubtful, is_target, meaningless};
 use super::format::{Beat, Member, Part, Step, path};
-use super::messages::split_ends;
+use super::messages::Filter;
 use super::moves::Move;
 use super::picture::Picture;
-use super::player::Player;
+use super::player::{Player, Turn};
 use super::recorder::WALL;
+use super::runs::Run;
 use crate::incidents::scenario_reference::unknown_name_error;
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
@@ -39,9 +41,31 @@ struct Seen {
     has_curve: bool,
     has_timeline: bool,
     /// For each claim of the chain and the marks, whether it made sense in some picture.
-    conditions: Vec<(String, Checked)>,
+    conditions: Vec<Check<String>>,
     /// For each node or client of the cast, whether some run has it.
-    members: Vec<(Address, Checked)>,
+    members: Vec<Check<Address>>,
+}
+
+/// The result of checking something against one picture or one run.
+#[derive(Clone, Debug)]
+struct Check<T> {
+    subject: T,
+    result: Checked,
+}
+
+/// Consecutive steps that share something, such as their cast.
+struct StepGroup<'a> {
+    first_index: usize,
+    first_step: &'a Step,
+    /// What any of the steps showed.
+    seen: Seen,
+}
+
+impl StepGroup<'_> {
+    /// Returns where an item of one of the first step's lists is written.
+    fn item_path(&self, field: &'static str, index: usize) -> [PathStep; 4] {
+        [Field("steps"), Item(self.first_index), Field(field), Item(index)]
+    }
 }
 
 /// What a lesson has shown so far.
@@ -58,12 +82,44 @@ pub(crate) struct Usage {
 impl Member {
     /// Returns whether 0.4.0 had this member. Its `check` let one pass that showed nothing.
     const fn is_old(&self) -> bool {
-        use Member as M;
-        !(matches!(self, M::Services(..) | M::OneRequest(_) | M::Mark(..) | M::Heartbeats { .. })
-            || matches!(
-                self,
-                M::MapOf(_) | M::History | M::Cascade | M::Models(_) | M::Tolerance { .. }
-            ))
+        !matches!(
+            self,
+            Member::Services(..)
+                | Member::OneRequest(_)
+                | Member::Mark(..)
+                | Member::Heartbeats { .. }
+                | Member::MapOf(_)
+                | Member::History
+                | Member::Cascade
+                | Member::Models(_)
+                | Member::Tolerance { .. }
+        )
+    }
+
+    fn has_empty_list(&self) -> bool {
+        match self {
+            Member::Nodes(names, _)
+            | Member::Services(names, _)
+            | Member::Messages(names)
+            | Member::MapOf(names) => names.is_empty(),
+            Member::Models(models) => models.is_empty(),
+            Member::Tolerance { of, .. } => of.is_empty(),
+            Member::Chart { of, .. } => of.is_empty(),
+            Member::Dashboard { shows, .. } => shows.is_empty(),
+            _ => false,
+        }
+    }
+
+    /// Returns whether a picture draws at most one member of this kind.
+    const fn is_drawn_once(&self) -> bool {
+        matches!(
+            self,
+            Member::Chart { .. }
+                | Member::Chain { .. }
+                | Member::Dashboard { .. }
+                | Member::MapOf(_)
+                | Member::OneRequest(_)
+        )
     }
 
     fn addresses(&self) -> impl Iterator<Item = Address> {
@@ -78,109 +134,149 @@ impl Member {
     }
 }
 
-fn check_owner(member: &Member, part: &Part) -> Checked {
-    use Part as P;
-    let is_of_group = matches!(
+/// Returns whether only a whole store, or all clients together, can have a part.
+const fn is_only_of_groups(part: &Part) -> bool {
+    matches!(
         part,
-        P::Applied
-            | P::Ids
-            | P::Leader
-            | P::Elections
-            | P::Served
-            | P::Failed
-            | P::Slow
-            | P::Slowest
-            | P::Alarms
-            | P::Count(..)
-    );
-    let (fits, owner, expected) = match member {
-        Member::Client(id, _)
-            if matches!(id.parse(), Ok(Address::Monitor(_))) && *part != P::Result =>
-        {
-            (*part == P::Health, "a monitor", "`Health`")
-        }
-        Member::Services(..) => {
-            let fits = matches!(part, P::Served | P::Failed | P::Queue | P::Health);
-            (fits, "a service", "`Served` or `Failed` for clients, or `Queue` or `Health`")
-        }
-        Member::Client(..) => (*part == P::Result, "a client", "`Result`"),
-        Member::Store(_) | Member::Clients(_) => {
-            (is_of_group || matches!(part, P::Memory | P::Queue), "a group", GROUP_PARTS)
-        }
-        _ => (!is_of_group && *part != P::Result, "a node", NODE_PARTS),
-    };
-    require(fits, &[], format!("{owner} has no part `{part:?}`"), expected)
+        Part::Applied
+            | Part::Ids
+            | Part::Leader
+            | Part::Elections
+            | Part::Served
+            | Part::Failed
+            | Part::Slow
+            | Part::Slowest
+            | Part::Alarms
+            | Part::Count(..)
+    )
 }
 
-/// Checks what the place of a member in its cast decides.
-fn check_place(cast: &[Member], index: usize) -> Checked {
-    let (before, member, after) = (&cast[..index], &cast[index], &cast[index + 1..]);
-    let is_empty = match member {
-        Member::Nodes(names, _)
-        | Member::Services(names, _)
-        | Member::Messages(names)
-        | Member::MapOf(names) => names.is_empty(),
-        Member::Models(models) => models.is_empty(),
-        Member::Tolerance { of, .. } => of.is_empty(),
-        Member::Chart { of, .. } => of.is_empty(),
-        Member::Dashboard { shows, .. } => shows.is_empty(),
-        _ => false,
+/// Checks that a member of this kind can have the part.
+fn check_owner(member: &Member, part: &Part) -> Checked {
+    let require_part = |has_part, owner: &str, expected: &str| {
+        require(has_part, &[], format!("{owner} has no part `{part:?}`"), expected)
     };
-    require(!is_empty, &[], "this list is empty, so nothing is drawn", "at least one item")?;
-    let is_single = matches!(
-        member,
-        Member::Chart { .. }
-            | Member::Chain { .. }
-            | Member::Dashboard { .. }
-            | Member::MapOf(_)
-            | Member::OneRequest(_)
-    );
-    let is_alike = |it: &Member| std::mem::discriminant(it) == std::mem::discriminant(member);
-    require(
-        !is_single || !before.iter().any(is_alike),
-        &[],
-        "the cast already has one of these, and only one is drawn",
-        "a step for each",
-    )?;
-    let is_alone =
-        cast.len() == 1 || !matches!(member, Member::Heartbeats { .. } | Member::Cascade);
-    require(is_alone, &[], "this takes the whole picture", "no other member in this cast")?;
-    let has = |is_meant: fn(&Member) -> bool| cast.iter().any(is_meant);
-    let (is_based, expected) = match member {
-        Member::History => (has(|it| it.map_labels().is_some()), "`Map` or `MapOf` in the cast"),
-        Member::OneRequest(_) => {
-            (has(|it| matches!(it, Member::Services(..))), "`Services` in the cast")
+    match member {
+        Member::Client(id, _) => {
+            let is_monitor = matches!(id.parse(), Ok(Address::Monitor(_)));
+            if is_monitor && *part != Part::Result {
+                require_part(*part == Part::Health, "a monitor", "`Health`")
+            } else {
+                require_part(*part == Part::Result, "a client", "`Result`")
+            }
         }
-        _ => (true, ""),
-    };
-    require(is_based, &[], "this is not drawn by itself", expected)?;
-    let has_place = |side: &[Member]| side.iter().any(|it| matches!(it, Member::Place(..)));
-    let is_loose = matches!(member, Member::Link(..)) && !(has_place(before) && has_place(after));
-    require(!is_loose, &[], "this link connects nothing", "a `Place` before it and one after it")
+        Member::Services(..) => {
+            let has_part = matches!(part, Part::Served | Part::Failed | Part::Queue | Part::Health);
+            let expected = "`Served` or `Failed` for clients, or `Queue` or `Health`";
+            require_part(has_part, "a service", expected)
+        }
+        Member::Store(_) | Member::Clients(_) => {
+            let has_part = is_only_of_groups(part) || matches!(part, Part::Memory | Part::Queue);
+            require_part(has_part, "a group", GROUP_PARTS)
+        }
+        _ => {
+            let has_part = !is_only_of_groups(part) && *part != Part::Result;
+            require_part(has_part, "a node", NODE_PARTS)
+        }
+    }
+}
+
+/// Checks that a member can be drawn, given the rest of its cast and its place there.
+fn check_place(cast: &[Member], index: usize) -> Checked {
+    let member = &cast[index];
+    let before = &cast[..index];
+    let after = &cast[index + 1..];
+    let error = |message: &str, expected: &str| Err(Problem::at(&[], message, expected));
+
+    if member.has_empty_list() {
+        return error("this list is empty, so nothing is drawn", "at least one item");
+    }
+    let is_repeated = before.iter().any(|other| discriminant(other) == discriminant(member));
+    if member.is_drawn_once() && is_repeated {
+        return error(
+            "the cast already has one of these, and only one is drawn",
+            "a step for each",
+        );
+    }
+
+    let has_map = cast.iter().any(|other| other.map_labels().is_some());
+    let has_services = cast.iter().any(|other| matches!(other, Member::Services(..)));
+    let has_place = |side: &[Member]| side.iter().any(|other| matches!(other, Member::Place(..)));
+    match member {
+        Member::Heartbeats { .. } | Member::Cascade if cast.len() > 1 => {
+            error("this takes the whole picture", "no other member in this cast")
+        }
+        Member::History if !has_map => {
+            error("this is not drawn by itself", "`Map` or `MapOf` in the cast")
+        }
+        Member::OneRequest(_) if !has_services => {
+            error("this is not drawn by itself", "`Services` in the cast")
+        }
+        Member::Link(..) if !has_place(before) || !has_place(after) => {
+            error("this link connects nothing", "a `Place` before it and one after it")
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Checks that the claims of a step's chain and marks are about something in a picture.
-fn check_conditions(step: &Step, picture: &Picture) -> Vec<(String, Checked)> {
-    let check = |claims: Vec<Claim>| {
-        claims.iter().find_map(|it| meaningless(it, picture)).map_or(Ok(()), Err)
-    };
-    let mut all = Vec::new();
-    for (_, text) in &step.chain {
-        let claims = Claim::all(text).into_iter().filter(Claim::has_test);
-        all.push((text.clone(), check(claims.collect())));
+fn check_conditions(step: &Step, picture: &Picture) -> Vec<Check<String>> {
+    let mut checks = Vec::new();
+    for (_, conditions) in &step.chain {
+        let claims = Claim::all(conditions).into_iter().filter(Claim::has_test);
+        checks.push(Check { subject: conditions.clone(), result: check_claims(claims, picture) });
     }
+
     for member in &step.cast {
-        let Member::Mark(_, text) = member else { continue };
-        for node in picture.scenes[0].actors.iter().filter(|it| it.node().is_some()) {
-            let claims = Claim::all(text).into_iter().filter(|it| message_words(it).is_none());
-            let claims = claims.flat_map(|it| Claim::all(&format!("{}.{it}", node.id)));
-            all.push((text.clone(), check(claims.collect())));
+        let Member::Mark(_, conditions) = member else { continue };
+        // A mark's conditions name only parts, so they are checked for each node.
+        for node in picture.scenes[0].actors.iter().filter(|actor| actor.node().is_some()) {
+            let claims = Claim::all(conditions)
+                .into_iter()
+                .filter(|claim| message_words(claim).is_none())
+                .flat_map(|claim| Claim::all(&format!("{}.{claim}", node.id)));
+            checks
+                .push(Check { subject: conditions.clone(), result: check_claims(claims, picture) });
         }
     }
-    all
+    checks
+}
+
+/// Fails on the first claim that makes no sense in a picture.
+fn check_claims(mut claims: impl Iterator<Item = Claim>, picture: &Picture) -> Checked {
+    claims.find_map(|claim| meaningless(&claim, picture)).map_or(Ok(()), Err)
+}
+
+/// Passes if any check of the subject passed, or if there was none. Otherwise it fails as the last did.
+fn require_any_pass<T: PartialEq<S>, S: ?Sized>(checks: &[Check<T>], subject: &S) -> Checked {
+    let of_subject = checks.iter().filter(|check| check.subject == *subject);
+    of_subject.map(|check| check.result.clone()).reduce(Result::or).unwrap_or(Ok(()))
 }
 
 impl Seen {
+    /// Takes in the pictures of a turn of the step.
+    fn add_pictures(&mut self, step: &Step, turn: &Turn) {
+        for scene in turn.frames.iter().flat_map(|picture| &picture.scenes) {
+            for actor in &scene.actors {
+                self.actors.insert(actor.id.clone());
+                self.parts.extend(actor.lines.iter().map(|line| line.id.clone()));
+            }
+            self.has_curve |= scene.curve.is_some();
+            self.has_timeline |= scene.timeline.is_some();
+        }
+        self.conditions.extend(check_conditions(step, turn.picture()));
+    }
+
+    /// Takes in the members, properties and table headings that a run of the step has.
+    fn add_run(&mut self, step: &Step, run: &Run) {
+        let scenario = run.session.scenario();
+        for address in step.cast.iter().flat_map(Member::addresses) {
+            self.members.push(Check { subject: address, result: check_member(scenario, address) });
+        }
+        self.properties.extend(judged(scenario));
+        self.headings.extend(run.recorder.headings(&run.session));
+    }
+
     fn join(mut self, other: &Seen) -> Seen {
         self.actors.extend(other.actors.iter().cloned());
         self.parts.extend(other.parts.iter().cloned());
@@ -189,61 +285,83 @@ impl Seen {
         self.members.extend(other.members.iter().cloned());
         self.conditions.extend(other.conditions.iter().cloned());
         self.has_timeline |= other.has_timeline;
-        Seen { has_curve: self.has_curve || other.has_curve, ..self }
+        self.has_curve |= other.has_curve;
+        self
     }
 
+    /// Checks that a step's `seats`, if it has any, name each actor exactly once.
     fn check_seats(&self, step: &Step) -> Checked {
+        if step.seats.is_empty() {
+            return Ok(());
+        }
+
         let mut seated = BTreeSet::new();
-        for name in step.seats.iter().flat_map(|it| it.split_whitespace()).filter(|it| *it != ".") {
+        let seats = step.seats.iter().flat_map(|row| row.split_whitespace());
+        for name in seats.filter(|seat| *seat != ".") {
             if !self.actors.contains(name) {
                 let known = self.actors.iter().map(String::as_str);
                 return Err(unknown_name_error(&[], name, "in the step's cast, or `.`", known));
             }
-            require(seated.insert(name), &[], format!("`{name}` has two seats"), "one")?;
+            let is_first_seat = seated.insert(name);
+            require(is_first_seat, &[], format!("`{name}` has two seats"), "one")?;
         }
-        match self.actors.iter().find(|it| !step.seats.is_empty() && !seated.contains(&***it)) {
+
+        match self.actors.iter().find(|name| !seated.contains(name.as_str())) {
             Some(name) => Err(Problem::at(&[], format!("`{name}` has no seat"), "a seat for each")),
             None => Ok(()),
         }
     }
 
     fn check_property(&self, name: &str) -> Checked {
+        if self.properties.contains(name) {
+            return Ok(());
+        }
         let known = self.properties.iter().copied();
-        let wrong = || unknown_name_error(&[], name, "a property that this run checks", known);
-        self.properties.contains(name).then_some(()).ok_or_else(wrong)
+        Err(unknown_name_error(&[], name, "a property that this run checks", known))
     }
 
-    fn check_conditions(&self, conditions: &str) -> Checked {
-        let results = self.conditions.iter().filter(|it| it.0 == conditions);
-        results.map(|it| it.1.clone()).reduce(Result::or).unwrap_or(Ok(()))
+    /// Checks the conditions of one link of a chain. One without a test names a fault or a property.
+    fn check_link(&self, conditions: &str, lesson: &CourseLesson) -> Checked {
+        for claim in Claim::all(conditions) {
+            if !claim.has_test() && !lesson.faults.contains_key(&claim.target) {
+                self.check_property(&claim.target)?;
+            }
+        }
+        require_any_pass(&self.conditions, conditions)
     }
 
+    /// Checks that the runs have the column or the property that a part names.
+    fn check_part(&self, part: &Part) -> Checked {
+        match part {
+            Part::Column(heading) if !self.headings.contains(heading) => {
+                let known = self.headings.iter().map(String::as_str);
+                Err(unknown_name_error(&[], heading, "a column of this protocol's table", known))
+            }
+            Part::Count(_, property) => self.check_property(property),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks that the runs have everything that a member refers to.
     fn check(&self, member: &Member) -> Checked {
-        for who in member.addresses() {
-            let results = self.members.iter().filter(|it| it.0 == who).map(|it| it.1.clone());
-            results.reduce(Result::or).unwrap_or(Ok(()))?;
+        for address in member.addresses() {
+            require_any_pass(&self.members, &address)?;
         }
         for part in member.parts() {
             check_owner(member, part)?;
-            match part {
-                Part::Column(heading) if !self.headings.contains(heading) => {
-                    let known = self.headings.iter().map(String::as_str);
-                    let what = "a column of this protocol's table";
-                    return Err(unknown_name_error(&[], heading, what, known));
-                }
-                Part::Count(_, property) => self.check_property(property)?,
-                _ => {}
-            }
+            self.check_part(part)?;
         }
+
         match member {
             Member::Chain { error, failure } => {
-                self.check_property(error).and(self.check_property(failure))
+                self.check_property(error)?;
+                self.check_property(failure)
             }
             Member::Heartbeats { of, .. } => {
                 let message = format!("no failure detector of this run watches {of}");
                 require(self.has_timeline, &[], message, "the protocol `PhiAccrual`")
             }
-            Member::Mark(_, conditions) => self.check_conditions(conditions),
+            Member::Mark(_, conditions) => require_any_pass(&self.conditions, conditions),
             Member::Curve => {
                 require(self.has_curve, &[], "this run has no curve", "a phi accrual detector")
             }
@@ -286,58 +404,67 @@ impl Usage {
 
     /// Takes in a beat and the outcomes of its choices.
     pub fn observe(&mut self, open: &Player, outcomes: &[Player]) {
-        let replies = outcomes.iter().filter_map(|it| Some((it.reply()?.0, it)));
-        for (text, player) in replies.chain([(open.text(), open)]) {
-            let place = path(open.turn().place, &[]);
-            let found = doubtful(&text, player.turn().picture());
-            self.doubtful.extend(found.into_iter().map(|it| it.under(&place)));
-        }
-        for (index, (choice, _)) in open.beat().choices().into_iter().enumerate() {
-            let here = path(open.turn().place, &open.beat().choice_path(index));
-            self.pointing_choices.extend(misplaced_pointer(choice, open.turn().picture(), &here));
-        }
-        let (seen, cast) = (&mut self.steps[open.turn().place.step], &open.step().cast);
+        self.check_texts(open, outcomes);
+
+        let step = open.step();
+        let seen = &mut self.steps[open.turn().place.step];
         for turn in [open].into_iter().chain(outcomes).map(Player::turn) {
-            for scene in turn.frames.iter().flat_map(|it| &it.scenes) {
-                seen.actors.extend(scene.actors.iter().map(|it| it.id.clone()));
-                seen.parts
-                    .extend(scene.actors.iter().flat_map(|it| &it.lines).map(|it| it.id.clone()));
-                seen.has_curve |= scene.curve.is_some();
-                seen.has_timeline |= scene.timeline.is_some();
-            }
-            seen.conditions.extend(check_conditions(open.step(), turn.picture()));
+            seen.add_pictures(step, turn);
             for run in turn.runs() {
-                let scenario = run.session.scenario();
-                let members = cast.iter().flat_map(Member::addresses);
-                seen.members.extend(members.map(|it| (it, check_member(scenario, it))));
-                seen.properties.extend(judged(scenario));
-                seen.headings.extend(run.recorder.headings(&run.session));
+                seen.add_run(step, run);
                 self.labels.extend(run.recorder.messages.labels.iter().cloned());
             }
         }
     }
 
-    /// Lists the first of each series of steps that `share` something, with all that they showed. A
-    /// slide inherits the cast and the names of the one before it.
-    fn series(&self, share: fn(&Step, &Step) -> bool) -> Vec<(usize, &Step, Seen)> {
-        let (mut first, mut all) = (0, Vec::new());
-        for steps in self.lesson.steps.chunk_by(share) {
-            let seen = self.steps[first..][..steps.len()].iter().fold(Seen::default(), Seen::join);
-            all.push((first, &steps[0], seen));
-            first += steps.len();
+    /// Looks for doubtful claims in a beat's replies and text, and for pointers in its choices.
+    fn check_texts(&mut self, open: &Player, outcomes: &[Player]) {
+        let turn = open.turn();
+        let mut problems = Vec::new();
+        for outcome in outcomes {
+            if let Some((reply, _)) = outcome.reply() {
+                problems.extend(doubtful(&reply, outcome.turn().picture()));
+            }
         }
-        all
+        problems.extend(doubtful(&open.text(), turn.picture()));
+        let beat_path = path(turn.place, &[]);
+        self.doubtful.extend(problems.into_iter().map(|problem| problem.under(&beat_path)));
+
+        let beat = open.beat();
+        for (index, (choice, _)) in beat.choices().into_iter().enumerate() {
+            let choice_path = path(turn.place, &beat.choice_path(index));
+            self.pointing_choices.extend(misplaced_pointer(choice, turn.picture(), &choice_path));
+        }
     }
 
-    /// Lists the members that show nothing, among those that 0.4.0 had or among the others.
-    fn idle_members(&self, are_old: bool) -> Vec<Problem> {
+    /// Groups the consecutive steps that `share` something. A slide inherits the cast and the names
+    /// of the one before it.
+    fn step_groups(&self, share: fn(&Step, &Step) -> bool) -> Vec<StepGroup<'_>> {
+        let mut groups = Vec::new();
+        let mut first_index = 0;
+        for steps in self.lesson.steps.chunk_by(share) {
+            let end_index = first_index + steps.len();
+            let seen = self.steps[first_index..end_index].iter().fold(Seen::default(), Seen::join);
+            groups.push(StepGroup { first_index, first_step: &steps[0], seen });
+            first_index = end_index;
+        }
+        groups
+    }
+
+    /// Lists the members that show nothing, among those for which `is_included` holds.
+    fn idle_members(&self, is_included: fn(&Member) -> bool) -> Vec<Problem> {
         let mut problems = Vec::new();
-        for (first, step, seen) in self.series(|a, b| a.cast == b.cast) {
-            for (index, member) in step.cast.iter().enumerate() {
-                let wrong = check_place(&step.cast, index).and_then(|()| seen.check(member)).err();
-                let path = [Field("steps"), Item(first), Field("cast"), Item(index)];
-                problems
-                    .extend(wrong.filter(|_| member.is_old() == are_old).map(|it| it.under(&path)));
+        for group in self.step_groups(|a, b| a.cast == b.cast) {
+            let cast = &group.first_step.cast;
+            for (index, member) in cast.iter().enumerate() {
+                if !is_included(member) {
+                    continue;
+                }
+                if let Err(problem) =
+                    check_place(cast, index).and_then(|()| group.seen.check(member))
+                {
+                    problems.push(problem.under(&group.item_path("cast", index)));
+                }
             }
         }
         problems
@@ -345,42 +472,47 @@ impl Usage {
 
     /// Lists the names that refer to nothing in the cast or in the run.
     pub fn errors(&self) -> Vec<Problem> {
-        let mut problems = self.idle_members(false);
-        for (first, step, seen) in self.series(|a, b| a.chain == b.chain) {
-            for (index, (_, conditions)) in step.chain.iter().enumerate() {
-                let path = [Field("steps"), Item(first), Field("chain"), Item(index)];
-                let names = Claim::all(conditions).into_iter().filter(|it| !it.has_test());
-                let mut names = names.filter(|it| !self.lesson.faults.contains_key(&it.target));
-                let checked = names.try_for_each(|it| seen.check_property(&it.target));
-                let wrong = checked.and(seen.check_conditions(conditions)).err();
-                problems.extend(wrong.map(|it| it.under(&path)));
+        let mut problems = self.idle_members(|member| !member.is_old());
+
+        for group in self.step_groups(|a, b| a.chain == b.chain) {
+            for (index, (_, conditions)) in group.first_step.chain.iter().enumerate() {
+                if let Err(problem) = group.seen.check_link(conditions, &self.lesson) {
+                    problems.push(problem.under(&group.item_path("chain", index)));
+                }
             }
         }
+
         for (index, (step, seen)) in self.lesson.steps.iter().zip(&self.steps).enumerate() {
-            let path = [Field("steps"), Item(index), Field("seats")];
-            problems.extend(seen.check_seats(step).err().map(|it| it.under(&path)));
+            if let Err(problem) = seen.check_seats(step) {
+                problems.push(problem.under(&[Field("steps"), Item(index), Field("seats")]));
+            }
         }
         problems
     }
 
+    /// Lists the keys of `names` that rename nothing.
     fn unused_names(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
-        for (first, step, mut seen) in self.series(|a, b| a.names == b.names) {
-            let steps = self.lesson.steps[first..].iter().take_while(|it| it.names == step.names);
-            for member in steps.flat_map(|it| &it.cast) {
+        for group in self.step_groups(|a, b| a.names == b.names) {
+            let names = &group.first_step.names;
+            let later_steps = self.lesson.steps[group.first_index..].iter();
+            let steps = later_steps.take_while(|step| step.names == *names);
+
+            // Besides actors, a step can rename the properties of a chain and failure classes.
+            let mut nameable = group.seen.actors;
+            for member in steps.flat_map(|step| &step.cast) {
                 match member {
                     Member::Chain { error, failure } => {
-                        seen.actors.extend([error.clone(), failure.clone()]);
+                        nameable.extend([error.clone(), failure.clone()]);
                     }
-                    Member::Tolerance { against, .. } => {
-                        seen.actors.extend(against.iter().cloned());
-                    }
+                    Member::Tolerance { against, .. } => nameable.extend(against.iter().cloned()),
                     _ => {}
                 }
             }
-            for key in step.names.keys().filter(|it| !seen.actors.contains(*it) && *it != WALL) {
-                let path = [Field("steps"), Item(first), Field("names")];
-                let known = seen.actors.iter().map(String::as_str);
+
+            let path = [Field("steps"), Item(group.first_index), Field("names")];
+            for key in names.keys().filter(|key| !nameable.contains(*key) && *key != WALL) {
+                let known = nameable.iter().map(String::as_str);
                 problems.push(unknown_name_error(&path, key, "in the step's cast", known));
             }
         }
@@ -389,74 +521,105 @@ impl Usage {
 
     /// Lists what is left out, unused or shown as plain text. None of it claims anything false.
     pub fn warnings(&self) -> Vec<Problem> {
-        let mut problems =
-            [self.doubtful.clone(), self.idle_members(true), self.unused_names()].concat();
-        for (first, step, seen) in self.series(|a, b| a.cast == b.cast) {
-            for (index, member) in step.cast.iter().enumerate() {
-                let path = [Field("steps"), Item(first), Field("cast"), Item(index)];
-                problems.extend(member.parts().iter().filter(|it| seen.lacks(it)).map(|part| {
+        [
+            self.doubtful.clone(),
+            self.idle_members(Member::is_old),
+            self.unused_names(),
+            self.cast_warnings(),
+            self.move_warnings(),
+        ]
+        .concat()
+    }
+
+    /// Lists the parts of each cast that the protocol lacks, and its words that choose no message.
+    fn cast_warnings(&self) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        for group in self.step_groups(|a, b| a.cast == b.cast) {
+            for (index, member) in group.first_step.cast.iter().enumerate() {
+                let path = group.item_path("cast", index);
+                for part in member.parts().iter().filter(|part| group.seen.lacks(part)) {
                     let message = format!("this protocol has no `{part:?}`, so it is left out");
-                    Problem::at(&path, message, "a part that the protocol has")
-                }));
+                    problems.push(Problem::at(&path, message, "a part that the protocol has"));
+                }
                 if let Member::Messages(words) = member {
                     problems.extend(self.unknown_words(words, &path));
                 }
             }
         }
+        problems
+    }
+
+    /// Lists the words of `show` moves that choose no message, and the faults that no move injects.
+    fn move_warnings(&self) -> Vec<Problem> {
+        let mut problems = Vec::new();
         let mut injected = BTreeSet::new();
-        for it in self.moves() {
-            match it {
-                Move::Inject(name, _) => _ = injected.insert(name),
+        for lesson_move in self.moves() {
+            match lesson_move {
+                Move::Inject(name, _) => {
+                    injected.insert(name);
+                }
                 Move::Show(words) => problems.extend(self.unknown_words(&words, &[Field("steps")])),
                 _ => {}
             }
         }
-        problems.extend(self.lesson.faults.keys().filter(|it| !injected.contains(*it)).map(
-            |name| {
-                let message = format!("no move injects the fault `{name}`");
-                Problem::at(&[Field("faults")], message, format!("`inject {name}`"))
-            },
-        ));
+
+        for name in self.lesson.faults.keys().filter(|name| !injected.contains(*name)) {
+            let message = format!("no move injects the fault `{name}`");
+            problems.push(Problem::at(&[Field("faults")], message, format!("`inject {name}`")));
+        }
         problems
     }
 
     /// Lists the pointers in a lesson's plain texts. In a talk, the answers of a poll can point.
     pub fn misplaced_pointers(&self) -> Vec<Problem> {
-        let CourseLesson { goal, question, puzzle, takeaway, .. } = &*self.lesson;
-        let texts = [Some(goal), question.as_ref(), puzzle.as_ref(), takeaway.as_ref()];
-        let plain = ["goal", "question", "puzzle", "takeaway"].into_iter().zip(texts);
-        let found = plain.filter_map(|(field, text)| {
-            misplaced_pointer(text?, &Picture::default(), &[Field(field)])
-        });
-        found.chain(self.pointing_choices.iter().cloned()).collect()
+        let lesson = &self.lesson;
+        let plain_texts = [
+            ("goal", Some(&lesson.goal)),
+            ("question", lesson.question.as_ref()),
+            ("puzzle", lesson.puzzle.as_ref()),
+            ("takeaway", lesson.takeaway.as_ref()),
+        ];
+
+        let mut problems = Vec::new();
+        for (field, text) in plain_texts {
+            if let Some(text) = text {
+                problems.extend(misplaced_pointer(text, &Picture::default(), &[Field(field)]));
+            }
+        }
+        problems.extend_from_slice(&self.pointing_choices);
+        problems
     }
 
     /// Lists the words for choosing messages that choose none.
-    fn unknown_words(&self, words: &[String], path: &[PathStep]) -> Vec<Problem> {
-        let unknown = words
-            .iter()
-            .filter(|word| !self.labels.iter().any(|it| it.contains(split_ends(word).0)));
-        let what = "in the label of any message or event of these runs";
-        let known = || self.labels.iter().map(String::as_str);
-        unknown.map(|word| unknown_name_error(path, word, what, known())).collect()
+    fn unknown_words(&self, filters: &[String], path: &[PathStep]) -> Vec<Problem> {
+        let mut problems = Vec::new();
+        for filter in filters {
+            let words = Filter::parse(filter).words;
+            if !self.labels.iter().any(|label| label.contains(words)) {
+                let what = "in the label of any message or event of these runs";
+                let known = self.labels.iter().map(String::as_str);
+                problems.push(unknown_name_error(path, filter, what, known));
+            }
+        }
+        problems
     }
 
+    /// Lists the valid moves of every setup, and then those of every beat.
     fn moves(&self) -> impl Iterator<Item = Move> {
-        let played = self.lesson.beats().flat_map(|(_, beat)| match beat {
+        let setups = self.lesson.steps.iter().filter_map(|step| step.setup.as_ref());
+        let plays = self.lesson.beats().flat_map(|(_, beat)| match beat {
             Beat::Say { play, .. } | Beat::Ask { play, .. } => vec![play],
-            Beat::Try { actions, .. } => actions.iter().map(|it| &it.play).collect(),
+            Beat::Try { actions, .. } => actions.iter().map(|action| &action.play).collect(),
         });
-        let lines = self.lesson.steps.iter().flat_map(|it| &it.setup).chain(played).flatten();
-        lines.filter_map(|line| Some(Move::read(line, &self.lesson).ok()?.1))
+        let lines = setups.chain(plays).flatten();
+        lines.filter_map(|line| Move::read(line, &self.lesson).ok()).map(|(_run, parsed)| parsed)
     }
 }
 
 /// Finds a pointer in a text that is shown as it is written.
 fn misplaced_pointer(text: &str, picture: &Picture, path: &[PathStep]) -> Option<Problem> {
     let mut claims = Phrase::of(text, picture).pointers.into_iter().flatten();
-    let message = format!(
-        "this text cannot point at `{}`",
-        claims.find(|it| is_target(&it.target, picture))?
-    );
+    let claim = claims.find(|claim| is_target(&claim.target, picture))?;
+    let message = format!("this text cannot point at `{claim}`");
     Some(Problem::at(path, message, "plain words; only a beat's `text` and its replies can point"))
 }
