@@ -11,6 +11,7 @@ use super::utc_conversion::Time;
 pub use crate::compat::types::incidents_builtin_summaries::*;
 use crate::incidents;
 use crate::lab::scenario::Scenario;
+use crate::lab::session::service_samples::PERIOD;
 use crate::sim::Instant;
 use crate::sim::collections::Sort;
 
@@ -76,31 +77,35 @@ impl Incident {
     /// Returns the incident that a scenario models, if any.
     pub fn of(scenario: &Scenario) -> Option<&'static Incident> {
         let file = incidents::of(scenario)?;
-        Incident::find(incidents::names().find(|name| incidents::find(name) == Some(file))?)
+        let name = incidents::names().find(|name| incidents::find(name) == Some(file))?;
+        Incident::find(name)
     }
 
     /// Converts simulated time to the UTC time of day, such as `16:30`.
     pub fn clock(&self, at: Instant) -> String {
         if let Some(file) = incidents::find(&self.scenario) {
-            return file.clock.time((at.0 / 1_000_000) as usize).of_day().to_string();
+            return file.clock.time(sample_at(at)).of_day().to_string();
         }
+        // Without a file, one simulated second stands for one minute.
         let minute = parse_minutes(&self.starts) + at.0 / 1_000_000;
         format!("{:02}:{:02}", minute / 60 % 24, minute % 60)
     }
 
     /// Returns the date that belongs to `clock`.
     pub(crate) fn date(&self, at: Instant) -> String {
-        let file = incidents::find(&self.scenario);
-        file.and_then(|it| it.clock.date_at((at.0 / 1_000_000) as usize))
+        incidents::find(&self.scenario)
+            .and_then(|file| file.clock.date_at(sample_at(at)))
             .unwrap_or_else(|| self.day.clone())
     }
 
     /// Returns the latest timeline entry at or before `at`.
     pub fn known(&self, at: Instant) -> Option<&Entry> {
-        let file = incidents::find(&self.scenario);
-        let now = file.map(|file| file.clock.time((at.0 / 1_000_000) as usize).to_string());
-        let now = now.unwrap_or_else(|| self.clock(at));
-        self.entries.iter().rev().find(|entry| parse_minutes(&entry.at) <= parse_minutes(&now))
+        let time = match incidents::find(&self.scenario) {
+            Some(file) => file.clock.time(sample_at(at)).to_string(),
+            None => self.clock(at),
+        };
+        let now = parse_minutes(&time);
+        self.entries.iter().rfind(|entry| parse_minutes(&entry.at) <= now)
     }
 }
 
@@ -116,6 +121,10 @@ impl Entry {
     }
 }
 
+const fn sample_at(at: Instant) -> usize {
+    (at.0 / PERIOD.0) as usize
+}
+
 /// Parses a time such as `15:30` or `00:41+1` into minutes since the first midnight.
 fn parse_minutes(clock: &str) -> u64 {
     clock.parse().map_or(0, Time::minutes)
@@ -128,29 +137,47 @@ fn all() -> &'static [Incident] {
 
 fn summarise(name: &str) -> Option<Incident> {
     let file = incidents::find(name)?;
-    let entries = file.steps().filter_map(|step| {
-        let time = step.time.as_ref()?;
-        let (at, says) = (time.at.to_string(), step.details.clone());
-        Some(Entry { at, says, documented: Some(time.by.clone()) })
-    });
-    let starts = file.clock.starts.to_string();
-    let first = Entry { at: starts.clone(), says: file.summary.clone(), documented: None };
-    let mut entries: Vec<Entry> = std::iter::once(first).chain(entries).collect();
-    entries.order_by_key(|entry| parse_minutes(&entry.at));
-    let sources = file.sources.iter().map(|s| Source { by: s.by.clone(), title: s.title.clone() });
-    let changes = file.variations().into_iter().map(|(name, indices)| {
-        let settings: Vec<&str> = indices.iter().map(|k| file.what_ifs[*k].set.as_str()).collect();
-        WhatIfSummary { name, set: settings.join(", ") }
-    });
+    let sources = file
+        .sources
+        .iter()
+        .map(|source| Source { by: source.by.clone(), title: source.title.clone() });
     Some(Incident {
         scenario: name.to_owned(),
         day: file.clock.date.clone(),
-        starts,
+        starts: file.clock.starts.to_string(),
         seed: file.seed,
         sources: sources.collect(),
-        changes: changes.collect(),
-        entries,
+        changes: what_if_summaries(file),
+        entries: timeline_entries(file),
     })
+}
+
+fn what_if_summaries(file: &incidents::Incident) -> Vec<WhatIfSummary> {
+    let mut summaries = Vec::new();
+    for (name, indices) in file.variations() {
+        let settings: Vec<&str> =
+            indices.iter().map(|&index| file.what_ifs[index].set.as_str()).collect();
+        summaries.push(WhatIfSummary { name, set: settings.join(", ") });
+    }
+    summaries
+}
+
+/// Lists the start of the incident and each step that has a documented time, earliest first.
+fn timeline_entries(file: &incidents::Incident) -> Vec<Entry> {
+    let start =
+        Entry { at: file.clock.starts.to_string(), says: file.summary.clone(), documented: None };
+    let mut entries = vec![start];
+    for step in file.steps() {
+        if let Some(time) = &step.time {
+            entries.push(Entry {
+                at: time.at.to_string(),
+                says: step.details.clone(),
+                documented: Some(time.by.clone()),
+            });
+        }
+    }
+    entries.order_by_key(|entry| parse_minutes(&entry.at));
+    entries
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Checks that a simulated incident reproduces the times and facts that its sources document.
 
-use super::{IncidentRun, Rerun, Test};
+use super::{IncidentRun, Rerun, Step, Test};
 use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::protocols::mesh::CheckSpec;
@@ -9,68 +9,88 @@ impl IncidentRun {
     /// Lists the documented times and facts that the run fails to reproduce, and the what-ifs that
     /// miss their stated results. The run must be complete.
     pub fn source_mismatches(&self) -> Vec<Problem> {
-        let steps = (0..self.incident.steps().count()).filter_map(|step| self.missed_step(step));
-        let facts = self.incident.facts.iter().enumerate().filter_map(|(index, fact)| {
-            let (found, expected) = self.missed_fact(&fact.test)?;
-            let path = [Field("facts"), Item(index), Field("test")];
-            Some(Problem::at(&path, format!("the run misses \"{}\": {found}", fact.says), expected))
-        });
-        let results = (0..self.incident.what_ifs.len()).filter_map(|it| self.missed_result(it));
+        let incident = self.incident;
+        let steps = (0..incident.steps().count()).filter_map(|index| self.step_problem(index));
+        let facts = (0..incident.facts.len()).filter_map(|index| self.fact_problem(index));
+        let results = (0..incident.what_ifs.len()).filter_map(|index| self.result_problem(index));
         steps.chain(facts).chain(results).collect()
     }
 
-    /// Reruns a what-if, and reports the first test of its stated result that fails.
-    fn missed_result(&self, index: usize) -> Option<Problem> {
-        let (incident, what_if) = (self.incident, &self.incident.what_ifs[index]);
-        let tests = &what_if.result.as_ref()?.tests;
-        let run =
-            Rerun::new(incident, incident.scenario_with(&[index]).ok()?, incident.seed).finish();
-        tests.iter().enumerate().find_map(|(place, test)| {
-            let (found, expected) = run.missed_fact(test)?;
-            let path =
-                [Field("what_ifs"), Item(index), Field("result"), Field("tests"), Item(place)];
-            let message = format!("the what-if `{}` has another result: {found}", what_if.name);
-            Some(Problem::at(&path, message, expected))
-        })
+    fn fact_problem(&self, index: usize) -> Option<Problem> {
+        let fact = &self.incident.facts[index];
+        let (found, expected) = self.missed_fact(&fact.test)?;
+        let path = [Field("facts"), Item(index), Field("test")];
+        Some(Problem::at(&path, format!("the run misses \"{}\": {found}", fact.says), expected))
     }
 
-    fn missed_step(&self, index: usize) -> Option<Problem> {
-        let (incident, clock) = (self.incident, &self.incident.clock);
-        let step = incident.step(index);
-        let place = match index.checked_sub(incident.cascade.len()) {
-            None => [Field("cascade"), Item(index)],
-            Some(index) => [Field("recovery"), Item(index)],
+    /// Reruns a what-if, and reports the first test of its stated result that fails.
+    fn result_problem(&self, index: usize) -> Option<Problem> {
+        let incident = self.incident;
+        let what_if = &incident.what_ifs[index];
+        let result = what_if.result.as_ref()?;
+        let scenario = incident.scenario_with(&[index]).ok()?;
+        let run = Rerun::new(incident, scenario, incident.seed).finish();
+
+        for (test_index, test) in result.tests.iter().enumerate() {
+            if let Some((found, expected)) = run.missed_fact(test) {
+                let path = [
+                    Field("what_ifs"),
+                    Item(index),
+                    Field("result"),
+                    Field("tests"),
+                    Item(test_index),
+                ];
+                let message = format!("the what-if `{}` has another result: {found}", what_if.name);
+                return Some(Problem::at(&path, message, expected));
+            }
+        }
+        None
+    }
+
+    /// Reports a step that is missing from the run, or that occurs when it should not.
+    fn step_problem(&self, index: usize) -> Option<Problem> {
+        let step = self.incident.step(index);
+        let problem = match self.occurred_at(index) {
+            Some(at) => self.occurrence_problem(step, at)?,
+            None if step.only_in_what_ifs => return None,
+            None => self.missing_step_problem(step),
         };
-        let problem = |field, found: String, expected: String| {
-            let message = format!("the step `{}` {found}", step.id);
-            Some(Problem::at(&[Field(field)], message, expected).under(&place))
-        };
-        let Some(at) = self.occurred_at(index) else {
-            let expected = "a condition that becomes true, or `only_in_what_ifs: true`".to_owned();
-            let help = format!(
-                "a scenario's durations are simulated time, so the default health check takes {} \
-                 on this clock to notice a failure",
-                incident.real_duration(CheckSpec::default().within().0)
-            );
-            return problem("when", "never appears".into(), expected)
-                .map(|problem| Problem { help: Some(help), ..problem })
-                .filter(|_| !step.only_in_what_ifs);
-        };
-        let found = format!("appears at {}", clock.label_at(at));
+        Some(problem.under(&self.incident.step_path(index)))
+    }
+
+    fn missing_step_problem(&self, step: &Step) -> Problem {
+        let message = format!("the step `{}` never appears", step.id);
+        let expected = "a condition that becomes true, or `only_in_what_ifs: true`";
+        let help = format!(
+            "a scenario's durations are simulated time, so the default health check takes {} on \
+             this clock to notice a failure",
+            self.incident.real_duration(CheckSpec::default().within().0)
+        );
+        Problem { help: Some(help), ..Problem::at(&[Field("when")], message, expected) }
+    }
+
+    /// Checks that a step may occur at the sample `at`: without a what-if, after its causes, and
+    /// near its documented time.
+    fn occurrence_problem(&self, step: &Step, at: usize) -> Option<Problem> {
+        let clock = &self.incident.clock;
+        let message = format!("the step `{}` appears at {}", step.id, clock.label_at(at));
         if step.only_in_what_ifs {
-            return problem("when", found, "it not to appear without a what-if".to_owned());
+            let expected = "it not to appear without a what-if";
+            return Some(Problem::at(&[Field("when")], message, expected));
         }
-        let is_later = |id: &&String| {
-            incident.step_index(id).and_then(|cause| self.occurred_at(cause)).is_none_or(|c| c > at)
-        };
-        if let Some(cause) = step.because.iter().find(is_later) {
-            return problem("because", found, format!("it after its cause `{cause}`"));
+        if let Some(cause) = step.because.iter().find(|cause| !self.has_occurred_by(cause, at)) {
+            let expected = format!("it after its cause `{cause}`");
+            return Some(Problem::at(&[Field("because")], message, expected));
         }
-        let time = step.time.as_ref()?;
-        let is_missed = clock.minutes_off(at, time.at) > u64::from(time.within);
-        let expected =
-            format!("{} ± {} min, as documented by {}", clock.label(time.at), time.within, time.by);
-        problem("time", found, expected).filter(|_| is_missed)
+        if let Some(time) = &step.time
+            && clock.minutes_off(at, time.at) > u64::from(time.within)
+        {
+            let documented = clock.label(time.at);
+            let expected =
+                format!("{documented} ± {} min, as documented by {}", time.within, time.by);
+            return Some(Problem::at(&[Field("time")], message, expected));
+        }
+        None
     }
 
     /// Checks the run against one documented fact about the real outage. On a mismatch, returns the
@@ -78,27 +98,33 @@ impl IncidentRun {
     pub fn missed_fact(&self, test: &Test) -> Option<(String, String)> {
         let incident = self.incident;
         match test {
-            Test::Point { gauge, at, is, within } => {
+            Test::Point { gauge, at, is: expected, within } => {
                 let sample = incident.clock.sample(*at);
-                let [is_text, within_text] = [is, within].map(|v| incident.format_gauge(gauge, *v));
-                ((self.value(gauge, sample) - is).abs() > *within).then(|| {
+                if (self.value(gauge, sample) - expected).abs() > *within {
                     let found = format!("{} at {at}", self.describe_gauge(gauge, sample));
-                    (found, format!("{is_text} ± {within_text}"))
-                })
+                    let expected = incident.format_gauge(gauge, *expected);
+                    let within = incident.format_gauge(gauge, *within);
+                    return Some((found, format!("{expected} ± {within}")));
+                }
             }
             Test::Holds { at, when } => {
                 let sample = incident.clock.sample(*at);
-                (!self.holds(when, sample)).then(|| {
+                if !self.holds(when, sample) {
                     let found =
                         format!("{} at {at}", self.describe_gauges(when, sample).join(", "));
-                    (found, "the condition to hold at that time".to_owned())
-                })
+                    return Some((found, "the condition to hold at that time".to_owned()));
+                }
             }
-            Test::Figure { name, is, within } => {
+            Test::Figure { name, is: expected, within } => {
                 let value = self.statistic(&incident.figures.get(name)?.is);
-                ((value - is).abs() > *within)
-                    .then(|| (format!("`{name}` is {value}"), format!("{is} ± {within}")))
+                if (value - expected).abs() > *within {
+                    return Some((
+                        format!("`{name}` is {value}"),
+                        format!("{expected} ± {within}"),
+                    ));
+                }
             }
         }
+        None
     }
 }

@@ -8,6 +8,7 @@ use super::IncidentRun;
 use super::scenario_reference::ScenarioRef;
 use super::utc_conversion::{Clock, Time};
 use crate::lab::Scenario;
+use crate::lab::parse::source_map::Step::{self as PathStep, Field, Item};
 use crate::lab::session::service_samples::{Samples, State};
 use crate::protocols::mesh::config_value_types::Named;
 
@@ -140,6 +141,14 @@ impl Incident {
     pub fn step_index(&self, id: &str) -> Option<usize> {
         self.steps().position(|step| step.id == id)
     }
+
+    /// Returns where a step is written in the file, for error messages.
+    pub(super) fn step_path(&self, index: usize) -> [PathStep; 2] {
+        match index.checked_sub(self.cascade.len()) {
+            None => [Field("cascade"), Item(index)],
+            Some(recovery_index) => [Field("recovery"), Item(recovery_index)],
+        }
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -165,7 +174,7 @@ pub struct TourStop {
     /// The labels of the map that it is about.
     #[serde(default)]
     pub shows: Vec<String>,
-    /// Whether the request has yet to follow its lookup.
+    /// Whether the map shows only the lookup, and not the request that follows it.
     #[serde(default)]
     pub only_lookup: bool,
     #[serde(default)]
@@ -182,6 +191,7 @@ pub struct Supposition {
     pub(super) run: OnceLock<IncidentRun>,
 }
 
+/// Where on the map a request or a lookup ends, and with what result.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Fate {
@@ -373,6 +383,10 @@ impl Element {
     pub fn label(&self) -> &str {
         let (Element::Place { label, .. } | Element::Link { label, .. }) = self;
         label
+    }
+
+    pub(crate) const fn is_place(&self) -> bool {
+        matches!(self, Element::Place { .. })
     }
 }
 

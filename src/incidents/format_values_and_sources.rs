@@ -10,29 +10,39 @@ use crate::english;
 /// A segment of a text template: literal text or a placeholder.
 pub(super) enum TemplateSegment<'a> {
     Text(&'a str),
-    /// A placeholder such as `{gauge.total}`: the gauge's name, and the field after the dot (empty
-    /// if there is none).
-    Value(&'a str, &'a str),
+    /// A placeholder such as `{gauge.total}`. The field is empty if there is no dot.
+    Placeholder {
+        gauge: &'a str,
+        field: &'a str,
+    },
 }
 
 /// Splits a template at its placeholders. A doubled brace is a literal one, as in lessons.
 pub(super) fn split_template(text: &str) -> Vec<TemplateSegment<'_>> {
-    let (mut pieces, mut rest) = (Vec::new(), text);
-    while let Some(at) = rest.find(['{', '}']) {
-        let (before, from) = rest.split_at(at);
-        let (brace, after) = from.split_at(1);
-        let (piece, after) = match (after.strip_prefix(brace), after.split_once('}')) {
-            (None, Some((inside, after))) if brace == "{" => {
-                let (gauge, field) = inside.split_once('.').unwrap_or((inside, ""));
-                (TemplateSegment::Value(gauge, field), after)
-            }
-            (after_pair, _) => (TemplateSegment::Text(brace), after_pair.unwrap_or(after)),
-        };
-        pieces.extend([TemplateSegment::Text(before), piece]);
-        rest = after;
+    let mut segments = Vec::new();
+    let mut remaining = text;
+    while let Some(at) = remaining.find(['{', '}']) {
+        let brace = &remaining[at..=at];
+        let after_brace = &remaining[at + 1..];
+        segments.push(TemplateSegment::Text(&remaining[..at]));
+
+        if let Some(after_pair) = after_brace.strip_prefix(brace) {
+            segments.push(TemplateSegment::Text(brace));
+            remaining = after_pair;
+        } else if brace == "{"
+            && let Some((inside, after_placeholder)) = after_brace.split_once('}')
+        {
+            let (gauge, field) = inside.split_once('.').unwrap_or((inside, ""));
+            segments.push(TemplateSegment::Placeholder { gauge, field });
+            remaining = after_placeholder;
+        } else {
+            // An unmatched brace is literal too.
+            segments.push(TemplateSegment::Text(brace));
+            remaining = after_brace;
+        }
     }
-    pieces.push(TemplateSegment::Text(rest));
-    pieces
+    segments.push(TemplateSegment::Text(remaining));
+    segments
 }
 
 impl Class {
@@ -100,29 +110,53 @@ impl Step {
     pub fn source_name(&self) -> &str {
         self.source.as_deref().unwrap_or("inferred")
     }
+
+    /// Returns the step's short text, or its full text if it has no short one.
+    pub(crate) fn short_text(&self) -> &str {
+        self.short.as_deref().unwrap_or(&self.says)
+    }
+}
+
+impl Fact {
+    /// Names the source, and says so if the model was fitted to the fact: `Meta; model fitted`.
+    pub(crate) fn attribution(&self) -> String {
+        if self.fitted { format!("{}; model fitted", self.by) } else { self.by.clone() }
+    }
 }
 
 impl Incident {
     /// Returns the full citation (author and title) of the source by the given author.
     pub fn cite(&self, by: &str) -> String {
-        let source = self.sources.iter().find(|source| source.by == by);
-        let Some(source) = source else { return by.to_owned() };
-        let url = source.url.as_ref().map(|url| format!(", {url}")).unwrap_or_default();
-        format!("{by}: {}{url}", source.title)
+        let Some(source) = self.sources.iter().find(|source| source.by == by) else {
+            return by.to_owned();
+        };
+        match &source.url {
+            Some(url) => format!("{by}: {}, {url}", source.title),
+            None => format!("{by}: {}", source.title),
+        }
     }
 
     /// Lists what the author says about the seed, and about fitted and assumed values.
     pub fn modelling_notes(&self) -> Vec<String> {
-        let seed =
-            format!("Seed {} was chosen because its run is close to the sources.", self.seed);
-        let note = |element: &Element| match element {
-            Element::Place { label, note, .. } if !note.is_empty() => {
-                Some(format!("{label}: {note}."))
+        let mut notes = Vec::new();
+        if self.seed_is_chosen {
+            let seed = self.seed;
+            notes.push(format!("Seed {seed} was chosen because its run is close to the sources."));
+        }
+        notes.extend_from_slice(&self.fitted);
+        for element in &self.map {
+            if let Element::Place { label, note, .. } = element
+                && !note.is_empty()
+            {
+                notes.push(format!("{label}: {note}."));
             }
-            _ => None,
-        };
-        let own = self.seed_is_chosen.then_some(seed).into_iter().chain(self.fitted.clone());
-        own.chain(self.map.iter().filter_map(note)).collect()
+        }
+        notes
+    }
+
+    /// Returns what the gauge with this name measures.
+    pub(super) fn measure_of(&self, gauge: &str) -> Option<&Measure> {
+        Some(&self.gauges.get(gauge)?.is)
     }
 
     /// Joins the titles of the what-ifs (hypothetical changes) at `indices` with ` + `.
@@ -133,7 +167,7 @@ impl Incident {
     /// Formats a value of a gauge. A `Load` gauge (attempts per request) is noisy, so its values
     /// above ten are rounded to a multiple of five.
     pub(super) fn format_gauge(&self, gauge: &str, value: f64) -> String {
-        match self.gauges.get(gauge).map(|gauge| &gauge.is) {
+        match self.measure_of(gauge) {
             Some(measure) if measure.is_fraction() => format!("{:.0}%", value * 100.0),
             Some(Measure::Load(..)) if value > 10.0 => {
                 format!("{}×", libm::round(value / 5.0) * 5.0)
@@ -149,31 +183,34 @@ impl Incident {
             Statistic::Lost(_) | Statistic::LostWhile(..) => format!("{value}%"),
             Statistic::Peak(gauge) => self.format_gauge(gauge, value),
             Statistic::Minutes(_) | Statistic::Between(..) => format_duration(value as u64 * 60),
-            Statistic::Median(gauge, _) => match self.gauges.get(gauge).map(|gauge| &gauge.is) {
+            Statistic::Median(gauge, _) => match self.measure_of(gauge) {
                 Some(Measure::Load(..)) => format!("{value}×"),
                 _ => self.format_gauge(gauge, value),
             },
-            Statistic::Occurs(_) => if value > 0.0 { "yes" } else { "no" }.to_owned(),
+            Statistic::Occurs(_) if value > 0.0 => "yes".to_owned(),
+            Statistic::Occurs(_) => "no".to_owned(),
         }
     }
 
     /// Formats how long `micros` simulated microseconds are at the start of the real incident.
     pub(super) fn real_duration(&self, micros: u64) -> String {
-        let scale = self.clock.seconds_per_sample(0);
-        format_duration((u128::from(micros) * u128::from(scale)).div_ceil(1_000_000) as u64)
+        let real_micros = u128::from(micros) * u128::from(self.clock.seconds_per_sample(0));
+        format_duration(real_micros.div_ceil(1_000_000) as u64)
     }
 
     /// Formats the value that the sources document for the named statistic, with its source.
     /// Returns `None` if none is documented.
     pub fn documented_value(&self, figure: &str) -> Option<String> {
         let statistic = &self.figures.get(figure)?.is;
-        self.facts.iter().find_map(|Fact { test, by, fitted, .. }| match test {
-            Test::Figure { name, is, .. } if name == figure => {
-                let fitted = if *fitted { "; model fitted" } else { "" };
-                Some(format!("{} ({by}{fitted})", self.format_statistic(statistic, *is)))
+        for fact in &self.facts {
+            if let Test::Figure { name, is: value, .. } = &fact.test
+                && name == figure
+            {
+                let value = self.format_statistic(statistic, *value);
+                return Some(format!("{value} ({})", fact.attribution()));
             }
-            _ => None,
-        })
+        }
+        None
     }
 }
 
@@ -197,26 +234,40 @@ impl IncidentRun {
     /// Fills the placeholders in a text with the widest likely values, so that the layout can
     /// reserve enough space for it.
     pub fn fill_widest(&self, text: &str) -> String {
-        self.fill_with(text, |gauge| match self.incident.gauges.get(gauge).map(|g| &g.is) {
-            Some(Measure::Load(..)) => 95.0,
-            Some(measure) if !measure.is_fraction() && self.total(gauge).is_none() => 9_900_000.0,
-            _ => self.total(gauge).map_or(1.0, f64::from),
-        })
+        self.fill_with(text, |gauge| self.widest_value(gauge))
     }
 
-    fn fill_with(&self, text: &str, value: impl Fn(&str) -> f64) -> String {
-        let fill = |piece| match piece {
-            TemplateSegment::Text(text) => text.to_owned(),
-            TemplateSegment::Value(gauge, "total") => {
-                self.total(gauge).unwrap_or_default().to_string()
+    fn widest_value(&self, gauge: &str) -> f64 {
+        match (self.incident.measure_of(gauge), self.total(gauge)) {
+            (Some(Measure::Load(..)), _) => 95.0,
+            (_, Some(total)) => f64::from(total),
+            (Some(measure), None) if !measure.is_fraction() => 9_900_000.0,
+            (_, None) => 1.0,
+        }
+    }
+
+    fn fill_with(&self, text: &str, value_of: impl Fn(&str) -> f64) -> String {
+        let mut filled = String::new();
+        for segment in split_template(text) {
+            match segment {
+                TemplateSegment::Text(literal) => filled += literal,
+                TemplateSegment::Placeholder { gauge, field } => {
+                    filled += &self.format_placeholder(gauge, field, value_of(gauge));
+                }
             }
-            TemplateSegment::Value(gauge, "squares") => {
-                let (full, all) = (value(gauge) as u16, self.total(gauge).unwrap_or_default());
-                (0..all).map(|square| if square < full { '■' } else { '□' }).collect()
+        }
+        filled
+    }
+
+    fn format_placeholder(&self, gauge: &str, field: &str, value: f64) -> String {
+        match field {
+            "total" => self.total(gauge).unwrap_or_default().to_string(),
+            "squares" => {
+                let total = self.total(gauge).unwrap_or_default();
+                (0..total).map(|square| if square < value as u16 { '■' } else { '□' }).collect()
             }
-            TemplateSegment::Value(gauge, _) => self.incident.format_gauge(gauge, value(gauge)),
-        };
-        split_template(text).into_iter().map(fill).collect()
+            _ => self.incident.format_gauge(gauge, value),
+        }
     }
 
     /// Formats a summary statistic. While the incident is still running, a gauge's median is
@@ -225,7 +276,7 @@ impl IncidentRun {
         let now = self.current_sample();
         match statistic {
             Statistic::Median(gauge, _) if !self.is_over() => {
-                self.incident.format_gauge(gauge, self.value(gauge, self.current_sample())) + " now"
+                self.incident.format_gauge(gauge, self.value(gauge, now)) + " now"
             }
             // The steps do not describe the outage that a user's fault causes.
             Statistic::Between(..) | Statistic::Occurs(_) if self.first_user_fault().is_some() => {
@@ -244,23 +295,25 @@ impl IncidentRun {
     /// Returns a step's text, followed by `*` if the scenario dictates the step.
     pub fn step_label(&self, index: usize, is_short: bool) -> String {
         let step = self.incident.step(index);
-        let text = step.short.as_ref().filter(|_| is_short).unwrap_or(&step.says);
-        format!("{text}{}", if self.is_scripted(index) { "*" } else { "" })
+        let text = if is_short { step.short_text() } else { &step.says };
+        let mark = if self.is_scripted(index) { "*" } else { "" };
+        format!("{text}{mark}")
     }
 
     /// Returns whether a timeline step occurred in the run at exactly the time that a source
     /// documents.
     pub fn is_on_time(&self, step: usize) -> bool {
-        let time = self.incident.step(step).time.as_ref();
-        let times = self.occurred_at(step).zip(time);
-        times.is_some_and(|(at, time)| self.incident.clock.minutes_off(at, time.at) == 0)
+        let Some(documented) = &self.incident.step(step).time else { return false };
+        self.occurred_at(step)
+            .is_some_and(|at| self.incident.clock.minutes_off(at, documented.at) == 0)
     }
 
     /// Returns the time of a timeline event, prefixed with `~` if it is simulated rather than
     /// documented.
     pub fn time_label(&self, step: usize) -> String {
-        let is_inferred = self.occurred_at(step) > Some(0) && !self.is_on_time(step);
-        format!("{}{}", if is_inferred { "~" } else { "" }, self.plain_time(step))
+        let is_after_start = self.occurred_at(step).is_some_and(|at| at > 0);
+        let mark = if is_after_start && !self.is_on_time(step) { "~" } else { "" };
+        format!("{mark}{}", self.plain_time(step))
     }
 
     /// Returns the time of a timeline event, without the `~` prefix that marks a time as simulated
@@ -276,8 +329,11 @@ impl IncidentRun {
     /// Names the source that documents a timeline event. If the event's time comes from a second
     /// source and the run matches that time, both are named: `Meta; time: Kentik`.
     pub fn source_label(&self, index: usize) -> String {
-        let time = self.time_source(index).map(|by| format!("; time: {by}"));
-        format!("{}{}", self.incident.step(index).source_name(), time.unwrap_or_default())
+        let event_source = self.incident.step(index).source_name();
+        match self.time_source(index) {
+            Some(time_source) => format!("{event_source}; time: {time_source}"),
+            None => event_source.to_owned(),
+        }
     }
 
     /// Names the source of a step's time, if the run matches it and it is not the event's source.
@@ -289,20 +345,19 @@ impl IncidentRun {
 
     /// Describes the value, at the given sample, of each gauge that a condition refers to.
     pub fn describe_gauges(&self, condition: &Condition, at: usize) -> Vec<String> {
-        let (Condition::Above(name, _) | Condition::Below(name, _)) = condition else {
-            return condition
-                .parts()
-                .iter()
-                .flat_map(|part| self.describe_gauges(part, at))
-                .collect();
-        };
-        vec![self.describe_gauge(name, at)]
+        if let Condition::Above(gauge, _) | Condition::Below(gauge, _) = condition {
+            return vec![self.describe_gauge(gauge, at)];
+        }
+        condition.parts().iter().flat_map(|part| self.describe_gauges(part, at)).collect()
     }
 
     /// Describes a gauge at a sample: `data centres reachable: 0 of 4`.
     pub fn describe_gauge(&self, name: &str, at: usize) -> String {
         let label = self.incident.gauges.get(name).map_or(name, |gauge| &gauge.label);
-        let total = self.total(name).map(|total| format!(" of {total}")).unwrap_or_default();
-        format!("{label}: {}{total}", self.incident.format_gauge(name, self.value(name, at)))
+        let value = self.incident.format_gauge(name, self.value(name, at));
+        match self.total(name) {
+            Some(total) => format!("{label}: {value} of {total}"),
+            None => format!("{label}: {value}"),
+        }
     }
 }

@@ -15,6 +15,7 @@ mod compare_with_sources;
 mod failing_part;
 mod format;
 mod format_values_and_sources;
+mod gauge_series;
 mod measure_gauges;
 #[cfg(test)]
 mod outcome_tests;
@@ -43,7 +44,7 @@ pub use what_if_run::Rerun;
 
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::{builtin, revisions};
-use crate::lab::{Report, Scenario, read_ron};
+use crate::lab::{Problem, Report, Scenario, read_ron};
 
 /// The name and the text of each built-in incident.
 pub const INCIDENTS: [(&str, &str); 4] = [
@@ -74,22 +75,22 @@ pub fn read(name: &str, text: &str) -> Result<&'static Incident, Report> {
     Ok(Box::leak(Box::new(incident)))
 }
 
+/// Parses a file, looks up the scenario that it names, and validates the result.
 fn resolve(name: &str, text: &str) -> Result<Incident, Report> {
+    let report = |problem: Problem| problem.report(name, text);
     let mut incident: Incident = read_ron(name, text)?;
-    let resolved = incident.scenario.put_in_place(&[Field("scenario"), Item(0)]);
-    let valid = resolved.and_then(|()| validate::check_incident(&incident));
-    valid.map_err(|problem| problem.report(name, text))?;
+    incident.scenario.put_in_place(&[Field("scenario"), Item(0)]).map_err(report)?;
+    validate::check_incident(&incident).map_err(report)?;
     Ok(incident)
 }
 
 impl Incident {
     /// Returns whether the file has any of the fields that tell the incident as a story.
     fn has_story(&self) -> bool {
-        let is_told = |step: &Step| step.tells.is_some() || !step.meanwhile.is_empty();
         self.opening.is_some()
             || !self.conclusions.is_empty()
             || !self.request.is_empty()
-            || self.cascade.iter().chain(&self.recovery).any(is_told)
+            || self.steps().any(|step| step.tells.is_some() || !step.meanwhile.is_empty())
     }
 }
 
@@ -99,11 +100,12 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// Finds a built-in incident by its name.
 pub fn find(name: &str) -> Option<&'static Incident> {
-    static READ: [OnceLock<&Incident>; INCIDENTS.len()] =
+    static CACHE: [OnceLock<&Incident>; INCIDENTS.len()] =
         [const { OnceLock::new() }; INCIDENTS.len()];
     let index = names().position(|known| known == name)?;
-    let parse = || read(name, INCIDENTS[index].1).unwrap_or_else(|report| panic!("{report}"));
-    Some(READ[index].get_or_init(parse))
+    let (_, text) = INCIDENTS[index];
+    let parse = || read(name, text).unwrap_or_else(|report| panic!("{report}"));
+    Some(CACHE[index].get_or_init(parse))
 }
 
 /// Finds the built-in incident that a scenario models, even with changed settings.

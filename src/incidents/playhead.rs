@@ -4,8 +4,9 @@ use super::IncidentRun;
 
 /// The time in which the request on the map goes there and back, in microseconds.
 pub const TRIP_US: u64 = 2_400_000;
-/// The longest that one sample, and that all the samples between two steps, take to play.
+/// The longest that one sample takes to play.
 const SAMPLE_US_MAX: u64 = 450_000;
+/// The longest that all the samples between two stops take to play.
 const GAP_US_MAX: u64 = 2_000_000;
 /// Steps that are at most this many samples apart in two runs differ only by chance.
 const JITTER: usize = 2;
@@ -45,51 +46,75 @@ pub struct Playhead {
 
 /// Lists the stops after the opening, one for each sentence.
 fn stops(run: &IncidentRun, is_whole: bool) -> Vec<Playhead> {
-    let (incident, timeline) = (run.incident, run.timeline());
-    let tour = |asides| Playhead { asides, is_opening: true, ..Playhead::default() };
-    let mut stops: Vec<_> = (1..=incident.tour.len()).map(tour).collect();
-    for (index, &(step, from)) in timeline.iter().enumerate() {
-        let to = timeline.get(index + 1).map_or(incident.last_sample(), |it| it.1);
-        let count = 1 + incident.step(step).meanwhile.len();
-        stops.extend((0..count).map(|asides| Playhead {
-            at: from + (to - from) * asides / count,
-            told: index + 1,
-            asides,
-            ..Playhead::default()
-        }));
+    let incident = run.incident;
+    let mut stops = Vec::new();
+    for asides in 1..=incident.tour.len() {
+        stops.push(Playhead { asides, is_opening: true, ..Playhead::default() });
     }
-    stops.retain(|it| is_whole || it.asides == 0);
+
+    // A step's sentences are spread evenly over the time until the next step.
+    let timeline = run.timeline();
+    for (index, &(step, from)) in timeline.iter().enumerate() {
+        let to = timeline.get(index + 1).map_or(incident.last_sample(), |&(_, at)| at);
+        let sentences = 1 + incident.step(step).meanwhile.len();
+        for asides in 0..sentences {
+            let at = from + (to - from) * asides / sentences;
+            stops.push(Playhead { at, told: index + 1, asides, ..Playhead::default() });
+        }
+    }
+
+    if !is_whole {
+        stops.retain(|stop| stop.asides == 0);
+    }
     stops
+}
+
+/// Returns how long each sample takes to play between two stops, in microseconds.
+fn sample_duration_us(from: usize, to: usize) -> u64 {
+    let samples = to.saturating_sub(from).max(1) as u64;
+    (GAP_US_MAX / samples).clamp(1, SAMPLE_US_MAX)
 }
 
 impl Playhead {
     /// Opens the story just before the steps at the sample `at`.
     pub fn opening(run: &IncidentRun, at: usize, text: &str) -> Playhead {
-        let told = run.timeline().iter().filter(|it| it.1 < at).count();
-        let (at, wait_us) = (at.saturating_sub(1), reading_us(text));
-        Playhead { at, told, is_opening: true, wait_us, ..Playhead::default() }
+        Playhead {
+            at: at.saturating_sub(1),
+            told: run.timeline().iter().filter(|&&(_, occurred_at)| occurred_at < at).count(),
+            is_opening: true,
+            wait_us: reading_us(text),
+            ..Playhead::default()
+        }
     }
 
     /// Goes to a sample, with all its steps told.
     pub fn at(run: &IncidentRun, at: usize) -> Playhead {
-        let latest = stops(run, true).into_iter().rfind(|it| it.at <= at).unwrap_or_default();
-        Playhead { at, is_opening: false, ..latest }
+        let is_whole = true;
+        let latest_stop = stops(run, is_whole).into_iter().rfind(|stop| stop.at <= at);
+        Playhead { at, is_opening: false, ..latest_stop.unwrap_or_default() }
     }
 
-    const fn place(self) -> (usize, usize) {
+    /// Returns a key that orders the story's sentences.
+    const fn position(self) -> (usize, usize) {
         (self.told, self.asides)
     }
 
     pub fn next(self, run: &IncidentRun, is_whole: bool) -> Option<Playhead> {
-        stops(run, is_whole).into_iter().find(|it| it.place() > self.place())
+        stops(run, is_whole).into_iter().find(|stop| stop.position() > self.position())
     }
 
     /// Returns the stop before this position, unless that is the opening.
     pub fn previous(self, run: &IncidentRun, is_whole: bool) -> Option<Playhead> {
-        let is_passed = |it: &Playhead| it.at < self.at || it.is_opening != self.is_opening;
-        stops(run, is_whole)
-            .into_iter()
-            .rfind(|it| it.place() < self.place() || it.place() == self.place() && is_passed(it))
+        stops(run, is_whole).into_iter().rfind(|stop| self.has_passed(*stop))
+    }
+
+    /// Returns whether the story is at a later sentence than a stop, or has played on from it.
+    fn has_passed(self, stop: Playhead) -> bool {
+        if self.position() == stop.position() {
+            self.at > stop.at || self.is_opening != stop.is_opening
+        } else {
+            self.position() > stop.position()
+        }
     }
 
     pub fn is_over(self, run: &IncidentRun, is_whole: bool) -> bool {
@@ -99,15 +124,21 @@ impl Playhead {
     }
 
     pub fn line(self, run: &IncidentRun, is_whole: bool) -> Line {
-        let aside = self.asides.checked_sub(1).filter(|_| is_whole);
-        let latest = self.told.checked_sub(1).and_then(|it| Some(run.timeline().get(it)?.0));
-        match latest {
-            _ if self.is_opening => aside.map_or(Line::Opening, Line::Tour),
-            None => Line::Opening,
-            Some(step) => aside
-                .and_then(|it| run.incident.step(step).meanwhile.get(it))
-                .map_or(Line::Step(step), |text| Line::Meanwhile(step, text)),
+        let aside = if is_whole { self.asides.checked_sub(1) } else { None };
+        if self.is_opening {
+            return aside.map_or(Line::Opening, Line::Tour);
         }
+        let Some(step) = self.latest_step(run) else { return Line::Opening };
+        match aside.and_then(|index| run.incident.step(step).meanwhile.get(index)) {
+            Some(text) => Line::Meanwhile(step, text),
+            None => Line::Step(step),
+        }
+    }
+
+    /// Returns the index of the step that was told last.
+    fn latest_step(self, run: &IncidentRun) -> Option<usize> {
+        let index = self.told.checked_sub(1)?;
+        run.timeline().get(index).map(|&(step, _)| step)
     }
 
     /// Plays for some time, but not beyond what `run` has simulated.
@@ -117,25 +148,33 @@ impl Playhead {
         if self.wait_us > 0 {
             return;
         }
-        let latest = stops(run, is_whole).into_iter().rfind(|it| it.place() <= self.place());
-        let next = self.next(run, is_whole);
-        let to = next.map_or(run.incident.last_sample(), |it| it.at);
-        let gap = to.saturating_sub(latest.map_or(0, |it| it.at)).max(1) as u64;
-        let pace = SAMPLE_US_MAX.min(GAP_US_MAX / gap).max(1);
+
+        let latest_stop =
+            stops(run, is_whole).into_iter().rfind(|stop| stop.position() <= self.position());
+        let next_stop = self.next(run, is_whole);
+        let from = latest_stop.map_or(0, |stop| stop.at);
+        let to = next_stop.map_or(run.incident.last_sample(), |stop| stop.at);
+        let sample_us = sample_duration_us(from, to);
+
+        // Spend the remaining time on whole samples, and carry what is left over to the next call.
         self.carry_us += micros - waited;
-        let samples = (self.carry_us / pace) as usize;
-        self.at = (self.at + samples).min(to).min(run.current_sample()).max(self.at);
-        self.carry_us %= pace;
-        if let Some(next) = next.filter(|it| it.at <= self.at) {
-            let text = run.sentence(next.line(run, is_whole), is_whole).unwrap_or_default();
-            *self = Playhead { at: self.at, wait_us: reading_us(text), ..next };
+        let samples = (self.carry_us / sample_us) as usize;
+        self.carry_us %= sample_us;
+        let reached = (self.at + samples).min(to).min(run.current_sample());
+        self.at = self.at.max(reached);
+
+        if let Some(stop) = next_stop
+            && stop.at <= self.at
+        {
+            let text = run.sentence(stop.line(run, is_whole), is_whole).unwrap_or_default();
+            *self = Playhead { at: self.at, wait_us: reading_us(text), ..stop };
         }
     }
 }
 
 impl IncidentRun {
     /// Returns the story's sentence for a step. Only `says` holds whenever the step occurs.
-    fn telling(&self, step: usize, is_whole: bool) -> &'static str {
+    fn step_sentence(&self, step: usize, is_whole: bool) -> &'static str {
         let step = self.incident.step(step);
         if is_whole || step.only_in_what_ifs {
             step.tells.as_ref().unwrap_or(&step.details)
@@ -149,20 +188,26 @@ impl IncidentRun {
         match line {
             Line::Opening => None,
             Line::Tour(stop) => Some(&self.incident.tour[stop].says),
-            Line::Step(step) => Some(self.telling(step, is_whole)),
+            Line::Step(step) => Some(self.step_sentence(step, is_whole)),
             Line::Meanwhile(_, text) => Some(text),
         }
     }
 
     /// Finds the first sample at which one of the two runs has a step that the other lacks.
     pub fn divergence(&self, baseline: &IncidentRun) -> Option<usize> {
-        let alone = |run: &IncidentRun, other: &IncidentRun| {
-            let is_alone = |(step, at): &(usize, usize)| {
-                other.occurred_at(*step).is_none_or(|there| there.abs_diff(*at) > JITTER)
-            };
-            run.timeline().into_iter().find(is_alone).map(|it| it.1)
-        };
-        let first = alone(self, baseline).into_iter().chain(alone(baseline, self)).min();
-        first.filter(|at| self.is_over() || at + JITTER <= self.current_sample())
+        let unmatched =
+            [self.first_unmatched_sample(baseline), baseline.first_unmatched_sample(self)];
+        let first = unmatched.into_iter().flatten().min()?;
+        // An unfinished run may still match the step within the next `JITTER` samples.
+        let is_certain = self.is_over() || first + JITTER <= self.current_sample();
+        is_certain.then_some(first)
+    }
+
+    /// Returns the sample of the first step that `other` lacks, or has at a different time.
+    fn first_unmatched_sample(&self, other: &IncidentRun) -> Option<usize> {
+        let (_, at) = self.timeline().into_iter().find(|&(step, at)| {
+            other.occurred_at(step).is_none_or(|other_at| other_at.abs_diff(at) > JITTER)
+        })?;
+        Some(at)
     }
 }

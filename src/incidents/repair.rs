@@ -13,14 +13,14 @@ use crate::sim::{Instant, Span};
 /// Why no repair is possible at the moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Obstacle {
-    /// The scenario has it already, and the next sample will show it.
+    /// The scenario already includes the repair, and the next sample will show it.
     UnderWay,
     /// The reason that the incident's file gives.
     Stated(String),
 }
 
 impl Repair {
-    /// Returns the scenario with this repair at the time `at`, unless it has it by then.
+    /// Returns the scenario with this repair at the time `at`, unless it has been made by then.
     pub fn apply(&self, scenario: &Scenario, at: Instant) -> Option<Scenario> {
         let at = Span(at.0);
         let mut changed = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };
@@ -28,19 +28,12 @@ impl Repair {
         match &self.by {
             Means::Undo(tool) => undo_command(graph, tool, at)?,
             Means::Actions(ids) => advance_actions(graph, ids, at)?,
-            Means::Heal(id) => {
-                let fault = changed.faults.iter_mut().find(|fault| fault.id == *id)?;
-                if at <= fault.at || fault.until.is_some_and(|until| until <= at) {
-                    return None;
-                }
-                fault.until = Some(at);
-            }
+            Means::Heal(id) => heal_fault(&mut changed, id, at)?,
         }
-        changed.check().ok()?;
-        Some(changed)
+        changed.check().is_ok().then_some(changed)
     }
 
-    /// Returns the time at which a scenario has this repair, if it has it at all.
+    /// Returns the time at which this repair is made in a scenario, if at all.
     fn time_in(&self, scenario: &Scenario) -> Option<Instant> {
         let ProtocolSpec::Mesh(graph) = &scenario.protocol else { return None };
         let time = match &self.by {
@@ -59,29 +52,50 @@ impl Repair {
     }
 }
 
+/// Undoes the command of the service `tool` at `at`. Returns `None` unless it is in effect then.
 fn undo_command(graph: &mut MeshSpec, tool: &str, at: Span) -> Option<()> {
-    let (_, part) = graph.parts.0.iter_mut().find(|(name, _)| name == tool)?;
-    let command = part.command.as_mut()?;
-    let lasts = Span(at.0.checked_sub(command.at.0)?);
-    let ends_by_then = command.confirm > Span::ZERO && command.confirm <= lasts;
-    if ends_by_then || lasts == Span::ZERO {
+    let (_, service) = graph.parts.0.iter_mut().find(|(name, _)| name == tool)?;
+    let command = service.command.as_mut()?;
+    if at <= command.at {
         return None;
     }
-    command.confirm = lasts;
+
+    let elapsed = Span(at.0 - command.at.0);
+    let is_already_undone = command.confirm > Span::ZERO && command.confirm <= elapsed;
+    if is_already_undone {
+        return None;
+    }
+    command.confirm = elapsed;
     Some(())
 }
 
-/// Moves the first of the actions to `at`. The others keep their distances from it.
-fn advance_actions(graph: &mut MeshSpec, ids: &[String], at: Span) -> Option<()> {
-    let teams = graph.parts.0.iter_mut().filter_map(|(_, part)| part.repairs.as_mut());
-    let all = teams.flat_map(|team| &mut team.actions);
-    let moved: Vec<_> = all.filter(|action| ids.contains(&action.id)).collect();
-    let first = moved.iter().map(|action| action.at).min()?;
-    if first <= at {
+/// Ends one of the scenario's faults at `at`. Returns `None` unless it is active then.
+fn heal_fault(scenario: &mut Scenario, id: &str, at: Span) -> Option<()> {
+    let fault = scenario.faults.iter_mut().find(|fault| fault.id == id)?;
+    let is_active = fault.at < at && fault.until.is_none_or(|until| at < until);
+    if !is_active {
         return None;
     }
-    for action in moved {
-        action.at = Span(action.at.0 - (first.0 - at.0));
+    fault.until = Some(at);
+    Some(())
+}
+
+/// Moves the first of the actions to `at`, and the others by the same amount. Returns `None` if the
+/// first is due by then anyway.
+fn advance_actions(graph: &mut MeshSpec, ids: &[String], at: Span) -> Option<()> {
+    let teams = graph.parts.0.iter_mut().filter_map(|(_, part)| part.repairs.as_mut());
+    let actions: Vec<_> = teams
+        .flat_map(|team| &mut team.actions)
+        .filter(|action| ids.contains(&action.id))
+        .collect();
+    let earliest = actions.iter().map(|action| action.at).min()?;
+    if earliest <= at {
+        return None;
+    }
+
+    let shift = earliest.0 - at.0;
+    for action in actions {
+        action.at = Span(action.at.0 - shift);
     }
     Some(())
 }

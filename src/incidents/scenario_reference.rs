@@ -41,7 +41,9 @@ impl ScenarioRef {
             ScenarioRef::Inline(scenario) => {
                 // A service graph may omit its number of nodes, so derive the number from its
                 // services.
-                if let (0, ProtocolSpec::Mesh(spec)) = (scenario.nodes, &scenario.protocol) {
+                if scenario.nodes == 0
+                    && let ProtocolSpec::Mesh(spec) = &scenario.protocol
+                {
                     scenario.nodes = spec.parts.nodes();
                 }
                 return Ok(());
@@ -94,24 +96,35 @@ fn with_what_ifs(pinned: &str, what_ifs: &[String], path: &[Step]) -> Result<Sce
     let (name, release) = revisions::split(pinned);
     let incident = incidents::find(name)
         .ok_or_else(|| unknown_name_error(path, name, "a built-in incident", incidents::names()))?;
-    let chosen = incident.what_ifs_named(what_ifs, path)?;
+    let indices = incident.what_ifs_named(what_ifs, path)?;
     if release.is_none() {
-        let changed = incident.scenario_with(&chosen);
-        return changed.map_err(|it| Problem::at(path, it.wording.message, it.wording.expected));
+        return incident
+            .scenario_with(&indices)
+            .map_err(|error| Problem::at(path, error.wording.message, error.wording.expected));
     }
+
     let mut scenario = built_in(pinned, path)?;
-    for what_if in chosen.into_iter().map(|index| &incident.what_ifs[index]) {
-        // Today's what-if may also change services that were added later.
-        let settings: Vec<&str> = overrides::settings(&what_if.set)
-            .filter(|setting| overrides::set(&scenario, setting).is_ok())
-            .collect();
-        let changed = overrides::set(&scenario, &settings.join(",")).ok();
-        scenario = changed.filter(|_| !settings.is_empty()).ok_or_else(|| {
+    for index in indices {
+        let what_if = &incident.what_ifs[index];
+        let Some(changed) = with_applicable_settings(&scenario, &what_if.set) else {
             let message = format!("the what-if `{}` does not fit `{pinned}`", what_if.name);
-            Problem::at(path, message, "a later release")
-        })?;
+            return Err(Problem::at(path, message, "a later release"));
+        };
+        scenario = changed;
     }
     Ok(scenario)
+}
+
+/// Applies those of a what-if's settings that an earlier release's scenario accepts, if there are
+/// any. Today's what-if may also change services that were added later.
+fn with_applicable_settings(scenario: &Scenario, settings: &str) -> Option<Scenario> {
+    let applicable: Vec<&str> = overrides::settings(settings)
+        .filter(|setting| overrides::set(scenario, setting).is_ok())
+        .collect();
+    if applicable.is_empty() {
+        return None;
+    }
+    overrides::set(scenario, &applicable.join(",")).ok()
 }
 
 /// Builds the error for a `name` that is not in `valid_names`, suggesting the closest match.

@@ -1,4 +1,4 @@
-//! Tells the steps that a scenario dictates from those that its run produces.
+//! Distinguishes the steps that a scenario dictates from those that its run produces.
 
 use super::format::{Condition, Incident, Measure};
 use crate::faults::FaultSpec;
@@ -9,24 +9,42 @@ use crate::sim::Span;
 
 /// Lists the samples that are the first to show one of the scenario's timed inputs.
 pub(super) fn input_samples(scenario: &Scenario, graph: &MeshSpec) -> Vec<usize> {
-    let faults = scenario.faults.iter().flat_map(|it| {
-        let lasts = match it.fault {
-            FaultSpec::CrashRecovery { down, .. } => Some(down),
-            FaultSpec::Kill { down, .. } => down,
-            FaultSpec::Pause { lasts, .. } => lasts,
-            _ => None,
-        };
-        [Some(it.at), it.until, lasts.map(|lasts| it.at + lasts)]
-    });
-    let commands = graph.parts.iter().flat_map(|(_, part)| {
-        let actions = part.repairs.iter().flat_map(|it| &it.actions).map(|action| action.at);
-        actions
-            .chain(part.command.iter().map(|it| it.at))
-            .chain(part.release.iter().map(|it| it.at))
-    });
+    let first_sample_from = |time: Span| time.0.div_ceil(PERIOD.0) as usize;
     // A command is a message, so it takes effect just after its time.
-    let times = faults.flatten().chain(commands.map(|at| at + Span(1)));
-    times.map(|at| at.0.div_ceil(PERIOD.0) as usize).collect()
+    let first_sample_after = |time: Span| first_sample_from(time + Span(1));
+
+    let mut samples = Vec::new();
+    for planned in &scenario.faults {
+        samples.push(first_sample_from(planned.at));
+        if let Some(until) = planned.until {
+            samples.push(first_sample_from(until));
+        }
+        if let Some(duration) = fault_duration(&planned.fault) {
+            samples.push(first_sample_from(planned.at + duration));
+        }
+    }
+    for (_, service) in graph.parts.iter() {
+        if let Some(repairs) = &service.repairs {
+            samples.extend(repairs.actions.iter().map(|action| first_sample_after(action.at)));
+        }
+        if let Some(command) = &service.command {
+            samples.push(first_sample_after(command.at));
+        }
+        if let Some(release) = &service.release {
+            samples.push(first_sample_after(release.at));
+        }
+    }
+    samples
+}
+
+/// Returns how long a fault lasts, if it ends by itself.
+const fn fault_duration(fault: &FaultSpec) -> Option<Span> {
+    match *fault {
+        FaultSpec::CrashRecovery { down, .. } => Some(down),
+        FaultSpec::Kill { down, .. } => down,
+        FaultSpec::Pause { lasts, .. } => lasts,
+        _ => None,
+    }
 }
 
 impl Incident {
@@ -36,7 +54,7 @@ impl Incident {
         let (Condition::Above(gauge, _) | Condition::Below(gauge, _)) = condition else {
             return condition.parts().iter().all(|part| self.reads_only_inputs(part));
         };
-        match self.gauges.get(gauge).map(|gauge| &gauge.is) {
+        match self.measure_of(gauge) {
             Some(Measure::Instances(_, state) | Measure::Share(_, state)) => {
                 [Running, Connected, Disconnected, Starting, Paused, Published, Restoring]
                     .contains(state)

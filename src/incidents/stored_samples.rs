@@ -20,19 +20,26 @@ const FILE: &str = include_str!("../../assets/incidents/samples.snap");
 type Change = (Vec<(usize, Vec<u32>)>, Vec<u32>);
 
 fn key(scenario: &Scenario, seed: u64) -> String {
-    format!("{:016x} ", stable_hash(format!("{seed} {}", scenario.to_ron()).as_bytes()))
+    let hash = stable_hash(format!("{seed} {}", scenario.to_ron()).as_bytes());
+    format!("{hash:016x} ")
 }
 
+/// Decodes one run. Each sample is a copy of the one before, with its changes applied.
 fn read(line: &str) -> Option<Samples> {
-    let json =
-        miniz_oxide::inflate::decompress_to_vec(&BASE64.decode(line.as_bytes()).ok()?).ok()?;
-    let (mut samples, mut sample) = (Samples::new(), Sample::default());
-    for (services, faults) in serde_json::from_slice::<Vec<Change>>(&json).ok()? {
-        for (index, numbers) in services {
-            sample.services.resize(sample.services.len().max(index + 1), Service::default());
+    let compressed = BASE64.decode(line.as_bytes()).ok()?;
+    let json = miniz_oxide::inflate::decompress_to_vec(&compressed).ok()?;
+    let changes: Vec<Change> = serde_json::from_slice(&json).ok()?;
+
+    let mut samples = Samples::new();
+    let mut sample = Sample::default();
+    for (changed_services, active_faults) in changes {
+        for (index, numbers) in changed_services {
+            if index >= sample.services.len() {
+                sample.services.resize(index + 1, Service::default());
+            }
             sample.services[index] = Service::from_numbers(&numbers)?;
         }
-        sample.faults = faults.into_iter().map(FaultId).collect();
+        sample.faults = active_faults.into_iter().map(FaultId).collect();
         samples.push_back(Arc::new(sample.clone()));
     }
     Some(samples)
@@ -46,7 +53,10 @@ pub(super) fn find(scenario: &Scenario, seed: u64) -> Option<Samples> {
 impl Incident {
     /// Returns the whole run of a scenario, if it is known without simulating it.
     pub fn stored_run(&'static self, scenario: &Scenario, seed: u64) -> Option<IncidentRun> {
-        let samples = find(scenario, seed).filter(|_| self.can_measure(scenario))?;
+        let samples = find(scenario, seed)?;
+        if !self.can_measure(scenario) {
+            return None;
+        }
         Some(IncidentRun::new(self, scenario, samples))
     }
 }

@@ -22,21 +22,27 @@ impl FromStr for Time {
 
     /// Parses `20:50` or `20:50:30`, optionally followed by `UTC` or a number of days, as in `+1`.
     fn from_str(text: &str) -> Result<Time, String> {
-        let parse = || {
-            let text = text.trim().trim_end_matches("UTC").trim_end_matches("utc");
-            let (time, days) = text.split_once('+').unwrap_or((text, "0"));
-            let fields = time.trim().split(':').map(|field| field.parse::<u64>().ok());
-            let (hours, minutes, seconds) = match fields.collect::<Option<Vec<u64>>>()?[..] {
-                [hours, minutes] => (hours, minutes, 0),
-                [hours, minutes, seconds] => (hours, minutes, seconds),
-                _ => return None,
-            };
-            let days = u64::from(days.trim().parse::<u16>().ok()?);
-            let is_valid = hours < 24 && minutes < 60 && seconds < 60;
-            is_valid.then(|| Time(days * DAY + hours * 3_600 + minutes * 60 + seconds))
-        };
-        parse().ok_or_else(|| format!("`{text}` isn't a time; expected UTC, such as 20:50"))
+        parse_time(text)
+            .ok_or_else(|| format!("`{text}` isn't a time; expected UTC, such as 20:50"))
     }
+}
+
+fn parse_time(text: &str) -> Option<Time> {
+    let text = text.trim().trim_end_matches("UTC").trim_end_matches("utc");
+    let (time_of_day, days) = text.split_once('+').unwrap_or((text, "0"));
+    let days = u64::from(days.trim().parse::<u16>().ok()?);
+
+    let fields: Vec<u64> =
+        time_of_day.trim().split(':').map(|field| field.parse().ok()).collect::<Option<_>>()?;
+    let (hours, minutes, seconds) = match fields[..] {
+        [hours, minutes] => (hours, minutes, 0),
+        [hours, minutes, seconds] => (hours, minutes, seconds),
+        _ => return None,
+    };
+    if hours >= 24 || minutes >= 60 || seconds >= 60 {
+        return None;
+    }
+    Some(Time(days * DAY + hours * 3_600 + minutes * 60 + seconds))
 }
 
 impl Time {
@@ -65,11 +71,14 @@ impl TryFrom<String> for Time {
 
 impl fmt::Display for Time {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (days, hours, minutes) = (self.0 / DAY, self.0 % DAY / 3_600, self.0 / 60 % 60);
-        let seconds = Some(self.0 % 60).filter(|seconds| *seconds > 0);
-        let seconds = seconds.map(|seconds| format!(":{seconds:02}")).unwrap_or_default();
-        let days = if days > 0 { format!("+{days}") } else { String::new() };
-        f.pad(&format!("{hours:02}:{minutes:02}{seconds}{days}"))
+        let days = self.0 / DAY;
+        let hours = self.0 % DAY / 3_600;
+        let minutes = self.0 / 60 % 60;
+        let seconds = self.0 % 60;
+
+        let seconds_suffix = if seconds > 0 { format!(":{seconds:02}") } else { String::new() };
+        let days_suffix = if days > 0 { format!("+{days}") } else { String::new() };
+        f.pad(&format!("{hours:02}:{minutes:02}{seconds_suffix}{days_suffix}"))
     }
 }
 
@@ -96,9 +105,20 @@ pub struct Stretch {
     pub second_is: Span,
 }
 
-/// A period with a constant time scale: the index of its first sample, its start in UTC seconds,
-/// and the real seconds per sample.
-type Scale = (usize, u64, u64);
+/// A period with a constant time scale.
+#[derive(Clone, Copy)]
+struct Scale {
+    first_sample: usize,
+    /// The start, in seconds since midnight on the incident's first day.
+    start: u64,
+    /// The seconds of the real incident between two samples.
+    seconds_per_sample: u64,
+}
+
+/// Rounds a span down to whole seconds, but to at least one.
+fn whole_seconds(span: Span) -> u64 {
+    (span.0 / Span::secs(1).0).max(1)
+}
 
 impl Clock {
     /// Converts a time to seconds since midnight on the incident's first day. A time earlier than
@@ -107,60 +127,81 @@ impl Clock {
         if time.0 < self.starts.0 { time.0 + DAY } else { time.0 }
     }
 
+    /// Lists the clock's periods, from the first to the last.
     fn scales(&self) -> impl Iterator<Item = Scale> {
-        let seconds = |span: Span| (span.0 / Span::secs(1).0).max(1);
-        let first = (0, self.starts.0, seconds(self.second_is));
-        let later = self.then.iter().scan(first, move |(sample, from, step), stretch| {
-            let begins = self.seconds_of(stretch.from);
-            *sample += (begins.saturating_sub(*from) / *step) as usize;
-            (*from, *step) = (begins, seconds(stretch.second_is));
-            Some((*sample, *from, *step))
+        let first = Scale {
+            first_sample: 0,
+            start: self.starts.0,
+            seconds_per_sample: whole_seconds(self.second_is),
+        };
+        let later = self.then.iter().scan(first, |scale, stretch| {
+            *scale = self.scale_after(*scale, stretch);
+            Some(*scale)
         });
         std::iter::once(first).chain(later)
     }
 
-    fn scale(&self, has_begun: impl Fn(&Scale) -> bool) -> Scale {
+    fn scale_after(&self, previous: Scale, stretch: &Stretch) -> Scale {
+        let start = self.seconds_of(stretch.from);
+        let previous_samples = start.saturating_sub(previous.start) / previous.seconds_per_sample;
+        Scale {
+            first_sample: previous.first_sample + previous_samples as usize,
+            start,
+            seconds_per_sample: whole_seconds(stretch.second_is),
+        }
+    }
+
+    fn latest_scale(&self, has_begun: impl Fn(&Scale) -> bool) -> Scale {
         self.scales().take_while(has_begun).last().expect("the first stretch begins at the start")
+    }
+
+    fn scale_at(&self, sample: usize) -> Scale {
+        self.latest_scale(|scale| scale.first_sample <= sample)
     }
 
     /// Lists the indices of the samples at which the ratio of real to simulated time changes.
     pub fn scale_changes(&self) -> impl Iterator<Item = usize> {
-        self.scales().skip(1).map(|(sample, ..)| sample)
+        self.scales().skip(1).map(|scale| scale.first_sample)
     }
 
     /// Returns the index of the first period in `Clock::then` whose start time is invalid. A period
     /// must start after the previous one, and exactly at one of that period's sample times.
     pub(super) fn first_misaligned_period(&self) -> Option<usize> {
-        self.scales().zip(self.scales().skip(1)).position(|((_, from, step), (_, next, _))| {
-            next <= from || !(next - from).is_multiple_of(step)
+        self.scales().zip(self.scales().skip(1)).position(|(previous, next)| {
+            next.start <= previous.start
+                || !(next.start - previous.start).is_multiple_of(previous.seconds_per_sample)
         })
     }
 
     /// Returns how many seconds of the real incident pass between this sample and the next.
     pub fn seconds_per_sample(&self, sample: usize) -> u64 {
-        self.scale(|scale| scale.0 <= sample).2
+        self.scale_at(sample).seconds_per_sample
     }
 
     pub fn time(&self, sample: usize) -> Time {
-        let (first, from, step) = self.scale(|scale| scale.0 <= sample);
-        Time(from + (sample - first) as u64 * step)
+        let scale = self.scale_at(sample);
+        Time(scale.start + (sample - scale.first_sample) as u64 * scale.seconds_per_sample)
     }
 
     fn date_after(&self, days: u64) -> Option<Date> {
-        let first =
-            DATE_FORMATS.iter().find_map(|format| Date::strptime(format, self.date.trim()).ok());
-        first?.checked_add(std::time::Duration::from_secs(days * DAY)).ok()
+        let text = self.date.trim();
+        let first_day = DATE_FORMATS.iter().find_map(|format| Date::strptime(format, text).ok())?;
+        first_day.checked_add(std::time::Duration::from_secs(days * DAY)).ok()
     }
 
     /// Names the day that is `days` after the first: `25 Jul`, or `day 7` without a readable date.
     fn day_name(&self, days: u64) -> String {
-        self.date_after(days)
-            .map_or_else(|| format!("day {}", days + 1), |it| it.strftime("%-d %b").to_string())
+        match self.date_after(days) {
+            Some(date) => date.strftime("%-d %b").to_string(),
+            None => format!("day {}", days + 1),
+        }
     }
 
     /// Returns the full date of a sample, if the incident's date is readable.
     pub(super) fn date_at(&self, sample: usize) -> Option<String> {
-        Some(self.date_after(self.time(sample).0 / DAY)?.strftime("%-d %B %Y").to_string())
+        let days = self.time(sample).0 / DAY;
+        let date = self.date_after(days)?;
+        Some(date.strftime("%-d %B %Y").to_string())
     }
 
     /// Formats a time for people. After the first day, it has a date.
@@ -177,9 +218,9 @@ impl Clock {
 
     /// Returns the index of the last sample at or before a UTC time.
     pub fn sample(&self, time: Time) -> usize {
-        let time = self.seconds_of(time);
-        let (first, from, step) = self.scale(|scale| scale.1 <= time);
-        first + ((time - from) / step) as usize
+        let seconds = self.seconds_of(time);
+        let scale = self.latest_scale(|scale| scale.start <= seconds);
+        scale.first_sample + ((seconds - scale.start) / scale.seconds_per_sample) as usize
     }
 
     /// Returns how many minutes of the real incident pass between the samples at indices `from` and
@@ -197,7 +238,7 @@ impl Clock {
     /// Returns whether times must be shown with seconds, because some samples fall between whole
     /// minutes.
     pub fn has_seconds(&self) -> bool {
-        self.scales().any(|(_, from, step)| from % 60 > 0 || step % 60 > 0)
+        self.scales().any(|scale| scale.start % 60 > 0 || scale.seconds_per_sample % 60 > 0)
     }
 }
 
@@ -210,8 +251,9 @@ impl super::Incident {
     /// Returns the width in columns of the longest time label, including the `~` that marks a time
     /// as simulated.
     pub fn time_width(&self) -> usize {
-        let last = self.clock.label_at(self.last_sample()).len();
-        1 + last.max(if self.clock.has_seconds() { "00:00:00".len() } else { 0 })
+        let last_label = self.clock.label_at(self.last_sample());
+        let min_width = if self.clock.has_seconds() { "00:00:00".len() } else { 0 };
+        "~".len() + last_label.len().max(min_width)
     }
 
     pub fn end(&self) -> Instant {
@@ -220,19 +262,25 @@ impl super::Incident {
 
     /// Parses a UTC time entered by the user, such as `20:50` or `25 Jul 20:50`, to simulated time.
     pub fn parse_instant(&self, text: &str) -> Result<Instant, String> {
-        let days = (self.clock.time(self.last_sample()).0 / DAY).min(u16::MAX.into());
-        let dated = text.trim().rsplit_once(' ').and_then(|(day, time)| {
-            let days = (0..=days).find(|it| self.clock.day_name(*it).eq_ignore_ascii_case(day))?;
-            Some(format!("{time}+{days}"))
-        });
-        let sample = self.clock.sample(dated.as_deref().unwrap_or(text).parse()?);
+        let time: Time = match self.date_to_day_offset(text) {
+            Some(with_offset) => with_offset.parse()?,
+            None => text.parse()?,
+        };
+        let sample = self.clock.sample(time);
         if sample > self.last_sample() {
-            return Err(format!(
-                "`{text}` is outside the incident; expected {}",
-                self.describe_period()
-            ));
+            let period = self.describe_period();
+            return Err(format!("`{text}` is outside the incident; expected {period}"));
         }
         Ok(Instant(sample as u64 * PERIOD.0))
+    }
+
+    /// Rewrites `25 Jul 20:50` as `20:50+6`, if the text begins with a day of the incident.
+    fn date_to_day_offset(&self, text: &str) -> Option<String> {
+        let (date, time) = text.trim().rsplit_once(' ')?;
+        let last_day = (self.clock.time(self.last_sample()).0 / DAY).min(u16::MAX.into());
+        let day =
+            (0..=last_day).find(|&day| self.clock.day_name(day).eq_ignore_ascii_case(date))?;
+        Some(format!("{time}+{day}"))
     }
 
     /// Describes the period that the incident covers: `15:30 to 23:00 UTC`.

@@ -3,7 +3,7 @@
 
 use std::ops::ControlFlow;
 
-use super::format::Measure;
+use super::format::{Measure, Supposition};
 use super::scenario_reference::unknown_name_error;
 use super::{Incident, IncidentRun, stored_samples};
 use crate::lab::parse::source_map::Step;
@@ -29,8 +29,10 @@ impl Rerun {
         let meter = Meter::new(&scenario).expect("incidents are service graphs");
         // Record a full trace if a gauge measures a message queue, because lower trace levels omit
         // queue events.
-        let mut gauges = incident.gauges.iter().map(|(_, gauge)| &gauge.is);
-        let has_queue = gauges.any(|it| matches!(it, Measure::Backlog(_) | Measure::Dropped(_)));
+        let has_queue = incident
+            .gauges
+            .iter()
+            .any(|(_, gauge)| matches!(gauge.is, Measure::Backlog(_) | Measure::Dropped(_)));
         let level = if has_queue { TraceLevel::Everything } else { TraceLevel::Milestones };
         let trial = Trial::new(&scenario, seed, level);
         Rerun { incident, scenario, trial, meter, now: Instant::ZERO }
@@ -68,20 +70,27 @@ impl Incident {
     /// Returns the complete run that models the actual outage: no what-ifs, and the seed from the
     /// incident file.
     pub fn actual_run(&'static self) -> IncidentRun {
-        let simulate = || Rerun::new(self, self.scenario().clone(), self.seed).samples();
-        let run = || stored_samples::find(self.scenario(), self.seed).unwrap_or_else(simulate);
-        IncidentRun::new(self, self.scenario(), self.samples.get_or_init(run).clone())
+        let samples = self.samples.get_or_init(|| {
+            stored_samples::find(self.scenario(), self.seed)
+                .unwrap_or_else(|| Rerun::new(self, self.scenario().clone(), self.seed).samples())
+        });
+        IncidentRun::new(self, self.scenario(), samples.clone())
     }
 
-    /// Returns the run that a stop of the tour supposes, up to its time.
+    /// Returns the run with other settings that a stop of the tour shows, if it shows one.
     pub fn supposed_run(&'static self, stop: usize) -> Option<&'static IncidentRun> {
-        let it = self.tour[stop].suppose.as_ref()?;
-        Some(it.run.get_or_init(|| {
-            let scenario = overrides::set(self.scenario(), &it.set).expect("it was validated");
-            let mut rerun = Rerun::new(self, scenario, self.seed);
-            (0..self.clock.sample(it.at)).for_each(|_| _ = rerun.advance());
-            rerun.so_far()
-        }))
+        let supposition = self.tour[stop].suppose.as_ref()?;
+        Some(supposition.run.get_or_init(|| self.simulate_supposition(supposition)))
+    }
+
+    /// Simulates the incident with a supposition's settings, up to its time.
+    fn simulate_supposition(&'static self, supposition: &Supposition) -> IncidentRun {
+        let scenario = overrides::set(self.scenario(), &supposition.set).expect("it was validated");
+        let mut rerun = Rerun::new(self, scenario, self.seed);
+        for _ in 0..self.clock.sample(supposition.at) {
+            rerun.advance();
+        }
+        rerun.so_far()
     }
 
     /// Returns whether a session replays the actual outage: the incident's own scenario and seed,
@@ -94,8 +103,11 @@ impl Incident {
 
     /// Applies the what-ifs with the given indices to the scenario.
     pub fn scenario_with(&self, what_ifs: &[usize]) -> Result<Scenario, OverrideError> {
-        let apply = |scenario, index: &usize| overrides::set(&scenario, &self.what_ifs[*index].set);
-        what_ifs.iter().try_fold(self.scenario().clone(), apply)
+        let mut scenario = self.scenario().clone();
+        for &index in what_ifs {
+            scenario = overrides::set(&scenario, &self.what_ifs[index].set)?;
+        }
+        Ok(scenario)
     }
 
     /// Returns the indices of the what-ifs that were applied to the incident's scenario to produce
@@ -104,33 +116,46 @@ impl Incident {
         if scenario == self.scenario() {
             return Some(Vec::new());
         }
+
+        // A what-if has been applied if applying it again changes nothing.
         let is_applied = |index: &usize| {
-            overrides::set(scenario, &self.what_ifs[*index].set).is_ok_and(|same| same == *scenario)
+            overrides::set(scenario, &self.what_ifs[*index].set)
+                .is_ok_and(|reapplied| reapplied == *scenario)
         };
         let applied: Vec<usize> = (0..self.what_ifs.len()).filter(is_applied).collect();
-        self.scenario_with(&applied).is_ok_and(|same| same == *scenario).then_some(applied)
+        let rebuilt = self.scenario_with(&applied).ok()?;
+        (rebuilt == *scenario).then_some(applied)
     }
 
     /// Lists every single what-if and every combination of them that the file defines, each as a
     /// name and a list of what-if indices.
     pub fn variations(&self) -> Vec<(String, Vec<usize>)> {
-        let single = self.what_ifs.iter().enumerate();
-        let single = single.map(|(index, what_if)| (what_if.name.clone(), vec![index]));
-        let combined = self
-            .combinations
-            .iter()
-            .filter_map(|names| Some((names.join(", "), self.what_ifs_named(names, &[]).ok()?)));
-        single.chain(combined).collect()
+        let mut variations = Vec::new();
+        for (index, what_if) in self.what_ifs.iter().enumerate() {
+            variations.push((what_if.name.clone(), vec![index]));
+        }
+        for names in &self.combinations {
+            if let Ok(indices) = self.what_ifs_named(names, &[]) {
+                variations.push((names.join(", "), indices));
+            }
+        }
+        variations
     }
 
     /// Returns the indices of the what-ifs with the given names or titles. An unknown name is
     /// reported as an error at `path` in the file.
     pub fn what_ifs_named(&self, names: &[String], path: &[Step]) -> Result<Vec<usize>, Problem> {
-        let find = |name: &String| {
-            let index = self.what_ifs.iter().position(|w| w.name == *name || w.title() == name);
-            let known = self.what_ifs.iter().map(|what_if| what_if.name.as_str());
-            index.ok_or_else(|| unknown_name_error(path, name, "a what-if of this incident", known))
-        };
-        names.iter().map(find).collect()
+        names.iter().map(|name| self.what_if_named(name, path)).collect()
+    }
+
+    fn what_if_named(&self, name: &str, path: &[Step]) -> Result<usize, Problem> {
+        let index = self
+            .what_ifs
+            .iter()
+            .position(|what_if| what_if.name == name || what_if.title() == name);
+        let valid_names = self.what_ifs.iter().map(|what_if| what_if.name.as_str());
+        index.ok_or_else(|| {
+            unknown_name_error(path, name, "a what-if of this incident", valid_names)
+        })
     }
 }

@@ -1,7 +1,7 @@
 //! Says whose idea a what-if is, what it assumes and what it changes in the outcome.
 
 use super::IncidentRun;
-use super::format::WhatIf;
+use super::format::{Step, WhatIf};
 
 impl WhatIf {
     pub fn title(&self) -> &str {
@@ -10,33 +10,54 @@ impl WhatIf {
 
     /// Describes the change. A source's idea is kept apart from the values that simulate it.
     pub fn description(&self) -> String {
-        let credit = self.proposed_by.as_ref().map(|by| format!("Proposed by {by}: "));
-        let values = match (&self.assumes, &credit) {
-            (Some(assumes), _) => format!(" Assumed: {assumes}."),
-            (None, Some(_)) => format!(" Simulated as: {}.", self.set),
-            (None, None) => String::new(),
+        let change = match &self.proposed_by {
+            Some(source) => format!("Proposed by {source}: {}", self.says),
+            None => self.says.clone(),
         };
-        format!("{}{}{values}", credit.unwrap_or_default(), self.says)
+        match &self.assumes {
+            Some(assumed) => format!("{change} Assumed: {assumed}."),
+            None if self.proposed_by.is_some() => format!("{change} Simulated as: {}.", self.set),
+            None => change,
+        }
     }
 }
 
 impl IncidentRun {
     /// Explains why a step that one of the what-ifs brings about alone does not occur in this run.
-    fn averted_step(&self, what_ifs: &[usize]) -> Option<String> {
+    fn explain_averted_step(&self, what_ifs: &[usize]) -> Option<String> {
         let incident = self.incident;
-        let alone = |index: &usize| {
-            incident.stored_run(&incident.scenario_with(&[*index]).ok()?, incident.seed)
-        };
-        let steps = what_ifs.iter().filter_map(alone).flat_map(|run| run.timeline());
-        let mut absent =
-            steps.filter(|it| self.occurred_at(it.0).is_none()).map(|it| incident.step(it.0));
-        let step = absent.find(|it| it.only_in_what_ifs)?;
-        let mut causes = step.because.iter().filter_map(|id| incident.step_index(id));
-        let cause = incident.step(causes.find(|it| self.occurred_at(*it).is_none())?);
+        let step = what_ifs.iter().find_map(|&what_if| self.first_averted_step(what_if))?;
+        let missing_cause = step
+            .because
+            .iter()
+            .filter_map(|id| incident.step_index(id))
+            .find(|&cause| self.occurred_at(cause).is_none())?;
         Some(format!(
             "\"{}\" does not occur, because its cause does not: \"{}\".",
-            step.says, cause.says
+            step.says,
+            incident.step(missing_cause).says
         ))
+    }
+
+    /// Finds the first step that a what-if brings about alone, but that this run lacks.
+    fn first_averted_step(&self, what_if: usize) -> Option<&'static Step> {
+        let incident = self.incident;
+        let scenario = incident.scenario_with(&[what_if]).ok()?;
+        let run_alone = incident.stored_run(&scenario, incident.seed)?;
+        run_alone
+            .timeline()
+            .into_iter()
+            .filter(|&(step, _)| self.occurred_at(step).is_none())
+            .map(|(step, _)| incident.step(step))
+            .find(|step| step.only_in_what_ifs)
+    }
+
+    /// Finds the first step of the cascade that occurs in this run, but not in `other`.
+    fn first_step_missing_from(&self, other: &IncidentRun) -> Option<&'static Step> {
+        let (step, _) = self.timeline().into_iter().find(|&(step, _)| {
+            step < self.incident.cascade.len() && other.occurred_at(step).is_none()
+        })?;
+        Some(self.incident.step(step))
     }
 
     /// Explains the result of this complete run, to which `what_ifs` were applied. The file's own
@@ -48,20 +69,17 @@ impl IncidentRun {
         {
             return result.says.clone();
         }
-        if let Some(averted) = self.averted_step(what_ifs) {
-            return averted;
+        if let Some(explanation) = self.explain_averted_step(what_ifs) {
+            return explanation;
         }
+
         let baseline = incident.actual_run();
-        let first_only_in = |run: &IncidentRun, other: &IncidentRun| {
-            let mut steps = run.timeline().into_iter().map(|(step, _)| step);
-            let step =
-                steps.find(|it| *it < incident.cascade.len() && other.occurred_at(*it).is_none());
-            step.map(|step| &incident.step(step).says)
-        };
-        match (first_only_in(&baseline, self), first_only_in(self, &baseline)) {
-            (_, Some(new)) => format!("It adds the step \"{new}\"."),
-            (Some(gone), None) => format!("The first step that it prevents is \"{gone}\"."),
-            (None, None) => "Every step of the cascade still occurs.".to_owned(),
+        if let Some(added) = self.first_step_missing_from(&baseline) {
+            format!("It adds the step \"{}\".", added.says)
+        } else if let Some(prevented) = baseline.first_step_missing_from(self) {
+            format!("The first step that it prevents is \"{}\".", prevented.says)
+        } else {
+            "Every step of the cascade still occurs.".to_owned()
         }
     }
 }
