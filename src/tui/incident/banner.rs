@@ -4,17 +4,19 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::screen_layout::{View, tone_style};
-use crate::incidents::{IncidentRun, Indicator};
+use super::screen_layout::{Baseline, View, skip_rows, tone_style};
+use crate::incidents::{Incident, IncidentRun, Indicator};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::spans::draw_rows;
-use crate::tui::widgets::styled_row::{Row, clip};
+use crate::tui::widgets::styled_row::{self, Row, clip, padded};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The gap between the banner's headline, status indicators and clock, in columns.
 const GAP: u16 = 3;
+/// The largest block letters are used only if this many rows are spare.
+const ROWS_FOR_HUGE_LETTERS: u16 = 24;
 
 pub(super) fn draw_header(
     view: &View<'_>,
@@ -25,18 +27,20 @@ pub(super) fn draw_header(
 ) {
     let incident = view.incident;
     let clock = format!("{} UTC", incident.clock.label_at(view.measurements.current_sample()));
-    let notes = ["all values are simulated", "simulated values", "simulated"];
     let room = usize::from(area.width).saturating_sub(clock.width() + 2);
+
     // The shortest note always fits, at the expense of the speed and then of the title.
-    let for_title = room.saturating_sub("  simulated  ".len());
-    let mut title =
-        Row::new(theme).say(StyleRole::Title, clip(&incident.title, for_title).into_owned());
-    let speed = if title.width() + speed.width() <= for_title { speed } else { "" };
-    let fits = |note: &&str| title.width() + note.width() + speed.width() + 4 <= room;
+    let title_room = room.saturating_sub("  simulated  ".len());
+    let title = clip(&incident.title, title_room).into_owned();
+    let mut left = Row::new(theme).say(StyleRole::Title, title);
+    let speed = if left.width() + speed.width() <= title_room { speed } else { "" };
+    let notes = ["all values are simulated", "simulated values", "simulated"];
+    let fits = |note: &&str| left.width() + note.width() + speed.width() + 4 <= room;
     if let Some(note) = notes.into_iter().find(fits) {
-        title.add(StyleRole::Muted, format!("  {note}"));
+        left.add(StyleRole::Muted, format!("  {note}"));
     }
-    title.draw(Rect { width: room as u16, ..area }, buf);
+    left.draw(Rect { width: room as u16, ..area }, buf);
+
     let right =
         Row::new(theme).say(StyleRole::Accent, format!("{speed}  ")).say(StyleRole::Title, clock);
     right.draw_right(area, 0, buf);
@@ -45,9 +49,10 @@ pub(super) fn draw_header(
 /// The banner of an incident: its current headline, the clock and the status indicators. The
 /// headline and clock use block letters if there is room.
 pub(super) struct Banner<'a> {
-    /// The headline and the clock as rows of block letters. Both are empty if block letters are not
-    /// used.
-    letters: [Vec<Row<'a>>; 2],
+    /// The headline as rows of block letters. Empty if block letters are not used.
+    headline: Vec<Row<'a>>,
+    /// The clock, likewise.
+    clock: Vec<Row<'a>>,
     indicators: Vec<Row<'a>>,
     /// The column at which the status indicators start, if they fit between the headline and the
     /// clock.
@@ -58,84 +63,106 @@ impl<'a> Banner<'a> {
     /// Lays out the banner. `spare_rows` is the number of rows that block letters may take.
     pub fn new(view: &View<'_>, theme: &'a Theme, width: u16, spare_rows: u16) -> Banner<'a> {
         if view.hides_status {
-            let change = view.baseline.iter().map(|(change, _)| format!("WHAT IF: {change}"));
-            let indicators = change.map(|it| Row::new(theme).say(StyleRole::Accent, it)).collect();
-            return Banner {
-                letters: [Vec::new(), Vec::new()],
-                indicators,
-                indicator_column: None,
-            };
+            let mut rows = Vec::new();
+            if let Some(baseline) = &view.baseline {
+                rows.push(Row::new(theme).say(StyleRole::Accent, baseline.what_if_label()));
+            }
+            return Banner::without_block_letters(rows);
         }
-        let (day, headlines) = (&view.measurements, &view.incident.headlines);
-        let case = day.case(headlines).expect("there is a default headline");
-        let word = day.fill_template(&case.says).to_uppercase();
-        let time = view.incident.clock.time(day.current_sample()).of_day().to_string();
-        let digits = if view.incident.clock.has_seconds() { "00000000" } else { "00000" };
-        // Size the banner for the widest headline, so that nothing moves when the headline changes.
-        let widest = |size| {
-            let words = headlines.iter().map(|case| day.fill_widest(&case.says).to_uppercase());
-            words.map(|word| big_text::width(&word, size)).max().unwrap_or(0)
+
+        let run = &view.measurements;
+        let case = run.case(&view.incident.headlines).expect("there is a default headline");
+        let text = run.fill_template(&case.says).to_uppercase();
+        let style = tone_style(case.tone);
+        let font_has_text =
+            !theme.ascii && text.chars().all(|c| c.is_ascii_alphanumeric() || " -".contains(c));
+        let size = if font_has_text { largest_size(run, width, spare_rows) } else { None };
+        let Some(size) = size else {
+            let headline = Row::new(theme).say(style, format!("{text}   "));
+            return Banner::without_block_letters(indicator_rows(view, theme, &headline, width));
         };
-        let needed = |size| widest(size) + big_text::width(digits, size) + GAP;
-        let is_plain =
-            !theme.ascii && word.chars().all(|c| c.is_ascii_alphanumeric() || " -".contains(c));
-        let fits = |size: &Size| is_plain && size.rows() <= spare_rows && needed(*size) <= width;
-        let sizes = [Size::Huge, Size::Tall, Size::Small].into_iter();
-        let mut sizes = sizes.filter(|size| *size != Size::Huge || spare_rows >= 24);
-        let Some(size) = sizes.find(fits) else {
-            let headline = Row::new(theme).say(tone_style(case.tone), format!("{word}   "));
-            let indicators = inline_indicators(view, theme, &headline, width);
-            return Banner {
-                letters: [Vec::new(), Vec::new()],
-                indicators,
-                indicator_column: None,
-            };
-        };
-        let rows = |rows: Vec<String>, style| -> Vec<Row<'a>> {
-            rows.into_iter().map(|row| Row::new(theme).say(style, row)).collect()
-        };
-        let letters = [
-            rows(big_text::big(&word.replace('-', " "), size), tone_style(case.tone)),
-            rows(clock(&time, size), StyleRole::Muted),
-        ];
-        let stacked = stacked_indicators(view, theme);
-        let label = view.incident.indicators.iter().map(|i| i.label.width()).max().unwrap_or(0);
-        let wide = (label + state_columns(view)) as u16;
-        if view.baseline.is_none() && needed(size) + wide + GAP <= width {
-            return Banner {
-                letters,
-                indicators: stacked,
-                indicator_column: Some(widest(size) + GAP),
-            };
+
+        let time = view.incident.clock.time(run.current_sample()).of_day().to_string();
+        let headline = styled_rows(big_text::big(&text.replace('-', " "), size), style, theme);
+        let clock = styled_rows(big_clock(&time, size), StyleRole::Muted, theme);
+
+        let indicators_width = (label_width(view.incident) + state_columns(view)) as u16;
+        if view.baseline.is_none() && letters_width(run, size) + indicators_width + GAP <= width {
+            let indicators = stacked_indicators(view, theme);
+            let indicator_column = Some(headline_width(run, size) + GAP);
+            return Banner { headline, clock, indicators, indicator_column };
         }
-        let indicators = inline_indicators(view, theme, &Row::new(theme), width);
-        Banner { letters, indicators, indicator_column: None }
+        let indicators = indicator_rows(view, theme, &Row::new(theme), width);
+        Banner { headline, clock, indicators, indicator_column: None }
+    }
+
+    const fn without_block_letters(indicators: Vec<Row<'a>>) -> Banner<'a> {
+        Banner { headline: Vec::new(), clock: Vec::new(), indicators, indicator_column: None }
     }
 
     /// Leaves out the indicators, unless there are no block letters to show instead.
     pub fn without_indicators(mut self, view: &View<'_>) -> Banner<'a> {
-        self.indicators
-            .truncate(usize::from(self.letters[0].is_empty() && view.baseline.is_none()));
+        let first_row_has_headline = self.headline.is_empty() && view.baseline.is_none();
+        if first_row_has_headline {
+            self.indicators.truncate(1);
+        } else {
+            self.indicators.clear();
+        }
         self
     }
 
     pub fn height(&self) -> u16 {
         let below = if self.indicator_column.is_some() { 0 } else { self.indicators.len() };
-        (self.letters[0].len() + below) as u16
+        (self.headline.len() + below) as u16
     }
 
     pub fn draw(&self, area: Rect, buf: &mut Buffer) {
-        let (top, below) = split_top(area, self.letters[0].len() as u16);
-        draw_rows(&self.letters[0], top, buf);
-        for (row, place) in self.letters[1].iter().zip(crate::tui::widgets::styled_row::rows(top)) {
-            row.draw_right(place, 0, buf);
+        let (top, below) = split_top(area, self.headline.len() as u16);
+        draw_rows(&self.headline, top, buf);
+        for (row, row_area) in self.clock.iter().zip(styled_row::rows(top)) {
+            row.draw_right(row_area, 0, buf);
         }
-        let beside = self.indicator_column.map(|x| {
-            let free = top.height.saturating_sub(self.indicators.len() as u16);
-            Rect { x: top.x + x, width: top.width - x, ..split_top(top, free.div_ceil(2)).1 }
-        });
-        draw_rows(&self.indicators, beside.unwrap_or(below), buf);
+
+        let indicator_area = match self.indicator_column {
+            Some(column) => {
+                let free_rows = top.height.saturating_sub(self.indicators.len() as u16);
+                let centred = skip_rows(top, free_rows.div_ceil(2));
+                Rect { x: top.x + column, width: top.width - column, ..centred }
+            }
+            None => below,
+        };
+        draw_rows(&self.indicators, indicator_area, buf);
     }
+}
+
+/// Chooses the largest block letters in which the headline and the clock fit.
+fn largest_size(run: &IncidentRun, width: u16, spare_rows: u16) -> Option<Size> {
+    [Size::Huge, Size::Tall, Size::Small]
+        .into_iter()
+        .filter(|&size| size != Size::Huge || spare_rows >= ROWS_FOR_HUGE_LETTERS)
+        .find(|&size| size.rows() <= spare_rows && letters_width(run, size) <= width)
+}
+
+/// Returns the width of the headline and the clock in block letters, with the gap between them.
+fn letters_width(run: &IncidentRun, size: Size) -> u16 {
+    let digits = if run.incident.clock.has_seconds() { "00000000" } else { "00000" };
+    headline_width(run, size) + big_text::width(digits, size) + GAP
+}
+
+/// Returns the width of the widest headline, so that nothing moves when the headline changes.
+fn headline_width(run: &IncidentRun, size: Size) -> u16 {
+    let texts =
+        run.incident.headlines.iter().map(|case| run.fill_widest(&case.says).to_uppercase());
+    texts.map(|text| big_text::width(&text, size)).max().unwrap_or(0)
+}
+
+fn styled_rows(lines: Vec<String>, style: StyleRole, theme: &Theme) -> Vec<Row<'_>> {
+    lines.into_iter().map(|line| Row::new(theme).say(style, line)).collect()
+}
+
+/// Returns the width of the longest label of an indicator.
+fn label_width(incident: &Incident) -> usize {
+    incident.indicators.iter().map(|indicator| indicator.label.width()).max().unwrap_or(0)
 }
 
 /// Width reserved for an indicator's status and the time it began, such as `PARTLY since 21:20`,
@@ -146,7 +173,7 @@ fn state_columns(view: &View<'_>) -> usize {
 
 /// Renders a time such as `15:39` in block letters. The font has no colon, so this function
 /// supplies one.
-fn clock(time: &str, size: Size) -> Vec<String> {
+fn big_clock(time: &str, size: Size) -> Vec<String> {
     let colon: &[&str] = match size {
         Size::Small => &["  ", "▀ ", "▀ "],
         Size::Tall => &["   ", "▄▄ ", "▄▄ ", "   "],
@@ -154,85 +181,121 @@ fn clock(time: &str, size: Size) -> Vec<String> {
     };
     let fields: Vec<Vec<String>> =
         time.split(':').map(|field| big_text::big(field, size)).collect();
-    let row = |(row, colon): (usize, &&str)| {
-        fields.iter().map(|field| field[row].as_str()).collect::<Vec<_>>().join(colon)
-    };
-    colon.iter().enumerate().map(row).collect()
+
+    let mut rows = Vec::new();
+    for (y, colon_row) in colon.iter().enumerate() {
+        let field_rows: Vec<&str> = fields.iter().map(|field| field[y].as_str()).collect();
+        rows.push(field_rows.join(colon_row));
+    }
+    rows
+}
+
+/// Whether an indicator's state is followed by the time at which it began.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum StartTime {
+    Shown,
+    Omitted,
 }
 
 fn indicator_status<'a>(
-    day: &IncidentRun,
+    run: &IncidentRun,
     indicator: &Indicator,
-    with_time: bool,
+    start_time: StartTime,
     theme: &'a Theme,
 ) -> Row<'a> {
-    let Some((case, since)) = day.indicator_state(indicator) else { return Row::new(theme) };
-    let since = since.filter(|_| with_time).map(|at| day.incident.clock.label_at(at));
-    let since = since.map(|time| format!(" since {time}")).unwrap_or_default();
+    let Some((state, since)) = run.indicator_state(indicator) else { return Row::new(theme) };
+    let suffix = match since {
+        Some(at) if start_time == StartTime::Shown => {
+            format!(" since {}", run.incident.clock.label_at(at))
+        }
+        _ => String::new(),
+    };
     Row::new(theme)
-        .say(tone_style(case.tone), day.fill_template(&case.says))
-        .say(StyleRole::Muted, since)
+        .say(tone_style(state.tone), run.fill_template(&state.says))
+        .say(StyleRole::Muted, suffix)
 }
 
 /// Builds one row for each of the incident's status indicators, with its label and current state.
+/// For a what-if, they have a column for each run, and a row of column headings above them.
 fn stacked_indicators<'a>(view: &View<'_>, theme: &'a Theme) -> Vec<Row<'a>> {
-    let indicators = &view.incident.indicators;
-    let column = indicators.iter().map(|indicator| indicator.label.width()).max().unwrap_or(0) + 2;
-    let row = |indicator: &Indicator| {
+    let first_column = label_width(view.incident) + 2;
+    let mut rows = Vec::new();
+    if let Some(baseline) = &view.baseline {
+        let mut headings = Row::new(theme);
+        headings.tab(first_column);
+        headings.add(StyleRole::Title, "BASELINE");
+        headings.tab(first_column + state_columns(view));
+        headings.add(StyleRole::Accent, format!("{} (shown)", baseline.what_if_label()));
+        rows.push(headings);
+    }
+
+    for indicator in &view.incident.indicators {
         let mut row = Row::new(theme).say(StyleRole::Text, indicator.label.clone());
-        row.tab(column);
-        if let Some((_, real)) = &view.baseline {
-            row.join(indicator_status(real, indicator, true, theme));
-            row.tab(column + state_columns(view));
+        row.tab(first_column);
+        if let Some(baseline) = &view.baseline {
+            row.join(indicator_status(&baseline.run, indicator, StartTime::Shown, theme));
+            row.tab(first_column + state_columns(view));
         }
-        row.join(indicator_status(&view.measurements, indicator, true, theme));
-        row
-    };
-    let heads = view.baseline.as_ref().map(|(change, _)| {
-        let mut row = Row::new(theme);
-        row.tab(column);
-        row.add(StyleRole::Title, "BASELINE");
-        row.tab(column + state_columns(view));
-        row.say(StyleRole::Accent, format!("WHAT IF: {change} (shown)"))
-    });
-    heads.into_iter().chain(indicators.iter().map(row)).collect()
+        row.join(indicator_status(&view.measurements, indicator, StartTime::Shown, theme));
+        rows.push(row);
+    }
+    rows
 }
 
 /// Lays out the incident's status indicators on one row, after the text in `lead`. If they do not
-/// fit, each gets its own row.
-fn inline_indicators<'a>(
+/// fit, or are compared with the baseline's, each gets its own row.
+fn indicator_rows<'a>(
     view: &View<'_>,
     theme: &'a Theme,
     lead: &Row<'a>,
     width: u16,
 ) -> Vec<Row<'a>> {
-    if let Some((change, _)) = &view.baseline {
-        let mut rows = stacked_indicators(view, theme);
-        if rows[0].width() > usize::from(width) {
-            let labels = view.incident.indicators.iter().map(|indicator| indicator.label.width());
-            let column = labels.max().unwrap_or(0) + 2;
-            let heads = format!("{:column$}{:2$}WHAT IF", "", "BASELINE", state_columns(view));
-            rows[0] = Row::new(theme).say(StyleRole::Title, heads);
-            rows.insert(
-                0,
-                Row::new(theme).say(StyleRole::Accent, format!("WHAT IF: {change} (shown)")),
-            );
-        }
-        return rows;
+    if let Some(baseline) = &view.baseline {
+        return compared_indicators(view, baseline, theme, width);
     }
-    let one_row = |with_time| {
-        let mut row = lead.clone();
-        for (index, indicator) in view.incident.indicators.iter().enumerate() {
-            let gap = if index == 0 { "" } else { "   " };
-            row.add(StyleRole::Text, format!("{gap}{} ", indicator.label));
-            row.join(indicator_status(&view.measurements, indicator, with_time, theme));
+    for start_time in [StartTime::Shown, StartTime::Omitted] {
+        let row = inline_indicators(view, theme, lead, start_time);
+        if row.width() <= usize::from(width) {
+            return vec![row];
         }
-        row
-    };
-    let row = [true, false].map(one_row).into_iter().find(|row| row.width() <= usize::from(width));
-    let lead = Some(lead.clone()).filter(|lead| !lead.is_empty());
-    row.map_or_else(
-        || lead.into_iter().chain(stacked_indicators(view, theme)).collect(),
-        |row| vec![row],
-    )
+    }
+
+    let mut rows = stacked_indicators(view, theme);
+    if !lead.is_empty() {
+        rows.insert(0, lead.clone());
+    }
+    rows
+}
+
+/// Stacks a what-if's indicators. Its name gets a row of its own if the headings are too wide.
+fn compared_indicators<'a>(
+    view: &View<'_>,
+    baseline: &Baseline,
+    theme: &'a Theme,
+    width: u16,
+) -> Vec<Row<'a>> {
+    let mut rows = stacked_indicators(view, theme);
+    if rows[0].width() > usize::from(width) {
+        let indent = " ".repeat(label_width(view.incident) + 2);
+        let headings = format!("{indent}{}WHAT IF", padded("BASELINE", state_columns(view)));
+        rows[0] = Row::new(theme).say(StyleRole::Title, headings);
+        let name = format!("{} (shown)", baseline.what_if_label());
+        rows.insert(0, Row::new(theme).say(StyleRole::Accent, name));
+    }
+    rows
+}
+
+fn inline_indicators<'a>(
+    view: &View<'_>,
+    theme: &'a Theme,
+    lead: &Row<'a>,
+    start_time: StartTime,
+) -> Row<'a> {
+    let mut row = lead.clone();
+    for (index, indicator) in view.incident.indicators.iter().enumerate() {
+        let gap = if index == 0 { "" } else { "   " };
+        row.add(StyleRole::Text, format!("{gap}{} ", indicator.label));
+        row.join(indicator_status(&view.measurements, indicator, start_time, theme));
+    }
+    row
 }

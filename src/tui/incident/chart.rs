@@ -1,22 +1,24 @@
 //! The chart of an incident: one curve over time for each status indicator, with markers for the
 //! values that the sources document.
 
-use std::collections::BTreeSet;
+use std::ops::Range;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::screen_layout::{View, section_heading};
+use super::screen_layout::{View, section_heading, skip_rows, step_samples, take_rows};
 use crate::incidents::{IncidentRun, Indicator, Test, Tone};
 use crate::lab::text::typography::bar;
-use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::styled_row::{Row, glyph};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The columns between a curve's name and its first bar.
 const SCALE_WIDTH: u16 = 8;
+/// The fewest columns in which a curve is drawn.
+const CURVE_WIDTH_MIN: u16 = 12;
 
+/// A wait between two steps is compressed on the time axis if it has more samples than this.
 const WAIT_SAMPLES: f64 = 12.0;
 
 /// What the chart draws.
@@ -30,54 +32,69 @@ pub(super) struct Curves<'a> {
 
 impl View<'_> {
     pub(super) fn curves(&self) -> Curves<'_> {
-        let baseline = self.baseline.as_ref().map(|it| &it.1);
+        let baseline = self.baseline.as_ref().map(|baseline| &baseline.run);
         Curves { measurements: &self.measurements, baseline, stops: &self.stops }
     }
 }
 
 /// Draws the chart of one run on the replay's time axis, and returns the number of rows used.
 pub(in crate::tui) fn draw_history(
-    day: &IncidentRun,
+    run: &IncidentRun,
     theme: &Theme,
     area: Rect,
     buf: &mut Buffer,
 ) -> u16 {
-    let stops: BTreeSet<usize> =
-        day.incident.actual_run().timeline().iter().map(|it| it.1).collect();
-    draw(
-        &Curves { measurements: day, baseline: None, stops: &Vec::from_iter(stops) },
-        theme,
-        area,
-        buf,
-    )
+    let stops: Vec<usize> = step_samples(&run.incident.actual_run()).into_iter().collect();
+    draw(&Curves { measurements: run, baseline: None, stops: &stops }, theme, area, buf)
 }
 
 /// One curve of the chart: an indicator's values over time, in the real incident or in an altered
 /// rerun.
 struct Series<'a> {
     label: String,
-    day: &'a IncidentRun,
+    run: &'a IncidentRun,
     indicator: &'a Indicator,
     is_real: bool,
 }
 
-fn chart_series<'a>(curves: &'a Curves<'_>) -> Vec<Series<'a>> {
-    let band = |indicator: &'a Indicator, day, which: &str, is_real| Series {
-        label: format!("{}{which}", indicator.short),
-        day,
-        indicator,
-        is_real,
-    };
-    let of = |indicator| match curves.baseline {
-        None => vec![band(indicator, curves.measurements, "", true)],
-        Some(real) => {
-            vec![
-                band(indicator, real, ", baseline", true),
-                band(indicator, curves.measurements, ", what if", false),
-            ]
+impl Series<'_> {
+    fn tone_at(&self, sample: usize) -> Option<Tone> {
+        self.run.case_at(&self.indicator.states, sample).map(|state| state.tone)
+    }
+
+    /// Lists the numbers that the sources publish for this curve, each with its sample.
+    fn published_points(&self) -> Vec<(usize, f64)> {
+        if !self.is_real {
+            return Vec::new();
         }
-    };
-    curves.measurements.incident.indicators.iter().flat_map(of).collect()
+        let incident = self.run.incident;
+        let mut points = Vec::new();
+        for fact in &incident.facts {
+            if let Test::Point { gauge, at, is: value, .. } = &fact.test
+                && *gauge == self.indicator.gauge
+            {
+                points.push((incident.clock.sample(*at), *value));
+            }
+        }
+        points
+    }
+}
+
+fn chart_series<'a>(curves: &Curves<'a>) -> Vec<Series<'a>> {
+    let shown = curves.measurements;
+    let mut series = Vec::new();
+    for indicator in &shown.incident.indicators {
+        let name = &indicator.short;
+        if let Some(baseline) = curves.baseline {
+            let label = format!("{name}, baseline");
+            series.push(Series { label, run: baseline, indicator, is_real: true });
+            let label = format!("{name}, what if");
+            series.push(Series { label, run: shown, indicator, is_real: false });
+        } else {
+            series.push(Series { label: name.clone(), run: shown, indicator, is_real: true });
+        }
+    }
+    series
 }
 
 /// Returns the height of the smallest chart: one row for each curve, and the axis.
@@ -87,51 +104,86 @@ pub(super) fn min_height(curves: &Curves<'_>) -> u16 {
 
 /// Draws the chart if it fits. Returns the rows that it used.
 pub(super) fn draw(curves: &Curves<'_>, theme: &Theme, area: Rect, buf: &mut Buffer) -> u16 {
-    let (bands, least) = (chart_series(curves), min_height(curves));
-    let count = bands.len() as u16;
-    let margin =
-        bands.iter().map(|band| band.label.width() as u16).max().unwrap_or(0) + SCALE_WIDTH;
-    if area.height < least || area.width < margin + 12 {
+    let all_series = chart_series(curves);
+    let label_width = all_series.iter().map(|series| series.label.width() as u16).max();
+    let margin = label_width.unwrap_or(0) + SCALE_WIDTH;
+    let min_height = min_height(curves);
+    if area.height < min_height || area.width < margin + CURVE_WIDTH_MIN {
         return 0;
     }
-    let (title, mut rest) = split_top(area, u16::from(area.height > least));
-    let is_uneven = !curves.stops.is_empty() || !curves.measurements.incident.clock.then.is_empty();
-    let has_marks = bands.iter().any(|band| marks(band).next().is_some());
-    let legend = [has_marks.then_some("● published"), is_uneven.then_some("uneven time axis")];
-    let legend = legend.into_iter().flatten().collect::<Vec<_>>().join("  ");
-    let notes = Vec::from_iter(Some(&*legend).filter(|it| !it.is_empty()));
-    let heading = curves.measurements.incident.chart.as_deref().unwrap_or("requests that succeed");
-    section_heading(&heading.to_uppercase(), &notes, theme, area.width).draw(title, buf);
-    let height = (rest.height - 1) / count;
-    // Separate the curves with a blank row if each is at least three rows tall.
-    let gap = u16::from(height >= 3);
-    let scale = Scale::new(curves, area.x + margin, area.width - margin);
-    for band in &bands {
-        let (place, below) = split_top(rest, height);
-        let place = split_top(place, gap).1;
-        let middle = split_top(place, (place.height - 1) / 2).1;
-        Row::new(theme).say(StyleRole::Text, band.label.clone()).draw(middle, buf);
-        let ticks = [(place.y, "100%┤"), (place.bottom() - 1, "0%┤")];
-        for (y, tick) in if place.height > 1 { ticks } else { [(place.y, "0-100% "); 2] } {
-            let at = Rect { y, height: 1, width: margin, ..place };
-            Row::new(theme).say(StyleRole::Muted, tick).draw_right(at, 0, buf);
-        }
-        draw_curve(band, &scale, theme, place, buf);
-        // The marks need their legend, which is in the title.
-        for (sample, value) in marks(band).filter(|_| title.height > 0) {
-            let up = (value.clamp(0.0, 1.0) * f64::from(place.height - 1)).round() as u16;
-            glyph(
-                (scale.column(sample), place.bottom() - 1 - up),
-                '●',
-                StyleRole::Title,
-                theme,
-                buf,
-            );
-        }
-        rest = below;
+
+    let mut free = area;
+    let has_heading = area.height > min_height;
+    if has_heading {
+        heading(curves, &all_series, theme, area.width).draw(take_rows(&mut free, 1), buf);
     }
-    draw_time_axis(curves, &scale, theme, split_top(rest, 1).0, buf);
-    title.height + height * count + 1
+
+    let series_height = (free.height - 1) / all_series.len() as u16;
+    // Separate the curves with a blank row if each is at least three rows tall.
+    let gap = u16::from(series_height >= 3);
+    let scale = Scale::new(curves, area.x + margin, area.width - margin);
+    for series in &all_series {
+        let series_area = skip_rows(take_rows(&mut free, series_height), gap);
+        draw_margin(series, margin, theme, series_area, buf);
+        draw_curve(series, &scale, theme, series_area, buf);
+        // The marks need their legend, which is in the heading.
+        if has_heading {
+            draw_published_points(series, &scale, theme, series_area, buf);
+        }
+    }
+
+    draw_time_axis(curves, &scale, theme, take_rows(&mut free, 1), buf);
+    area.height - free.height
+}
+
+/// Lays out the chart's title and its legend.
+fn heading<'a>(
+    curves: &Curves<'_>,
+    all_series: &[Series<'_>],
+    theme: &'a Theme,
+    width: u16,
+) -> Row<'a> {
+    let incident = curves.measurements.incident;
+    let has_points = all_series.iter().any(|series| !series.published_points().is_empty());
+    let is_uneven = !curves.stops.is_empty() || !incident.clock.then.is_empty();
+    let legend: &[&str] = match (has_points, is_uneven) {
+        (true, true) => &["● published  uneven time axis"],
+        (true, false) => &["● published"],
+        (false, true) => &["uneven time axis"],
+        (false, false) => &[],
+    };
+    let title = incident.chart.as_deref().unwrap_or("requests that succeed");
+    section_heading(&title.to_uppercase(), legend, theme, width)
+}
+
+/// Draws a curve's name and its vertical scale in the first `margin` columns.
+fn draw_margin(series: &Series<'_>, margin: u16, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let middle = skip_rows(area, (area.height - 1) / 2);
+    Row::new(theme).say(StyleRole::Text, series.label.clone()).draw(middle, buf);
+
+    let ticks: &[(u16, &'static str)] = if area.height > 1 {
+        &[(area.y, "100%┤"), (area.bottom() - 1, "0%┤")]
+    } else {
+        &[(area.y, "0-100% ")]
+    };
+    for &(y, tick) in ticks {
+        let tick_area = Rect { y, height: 1, width: margin, ..area };
+        Row::new(theme).say(StyleRole::Muted, tick).draw_right(tick_area, 0, buf);
+    }
+}
+
+fn draw_published_points(
+    series: &Series<'_>,
+    scale: &Scale,
+    theme: &Theme,
+    area: Rect,
+    buf: &mut Buffer,
+) {
+    for (sample, value) in series.published_points() {
+        let rows_up = (value.clamp(0.0, 1.0) * f64::from(area.height - 1)).round() as u16;
+        let cell = (scale.column(sample), area.bottom() - 1 - rows_up);
+        glyph(cell, '●', StyleRole::Title, theme, buf);
+    }
 }
 
 /// The chart's time scale, which maps the index of a measurement sample to a screen column.
@@ -143,20 +195,28 @@ struct Scale {
     starts: Vec<f64>,
 }
 
+/// Returns the relative width of a sample on the time axis. Beyond `WAIT_SAMPLES`, the room for a
+/// wait between two steps grows with its square root.
+fn sample_weight(sample: usize, stops: &[usize], last_sample: usize) -> f64 {
+    let (passed, to_come) = stops.split_at(stops.partition_point(|&stop| stop <= sample));
+    let wait_start = passed.last().copied().unwrap_or(0);
+    let wait_end = to_come.first().copied().unwrap_or(last_sample + 1);
+    libm::sqrt(WAIT_SAMPLES / (wait_end - wait_start) as f64).min(1.0)
+}
+
 impl Scale {
-    /// Beyond `WAIT_SAMPLES`, the room for a wait between two steps grows with its square root.
     fn new(curves: &Curves<'_>, x: u16, width: u16) -> Scale {
-        let (last, stops) = (curves.measurements.incident.last_sample(), curves.stops);
-        let weight = |at: usize| {
-            let next = stops.partition_point(|it| *it <= at);
-            let gap = stops.get(next).unwrap_or(&(last + 1)) - stops[..next].last().unwrap_or(&0);
-            libm::sqrt(WAIT_SAMPLES / gap as f64).min(1.0)
-        };
+        let last = curves.measurements.incident.last_sample();
+        let weight = |sample| sample_weight(sample, curves.stops, last);
         let total: f64 = (0..=last).map(weight).sum();
-        let start = |sum: &mut f64, at| {
-            Some(std::mem::replace(sum, *sum + weight(at)) / total * f64::from(width))
-        };
-        Scale { last, x, width, starts: (0..=last).scan(0.0, start).collect() }
+
+        let mut starts = Vec::with_capacity(last + 1);
+        let mut weight_before = 0.0;
+        for sample in 0..=last {
+            starts.push(weight_before / total * f64::from(width));
+            weight_before += weight(sample);
+        }
+        Scale { last, x, width, starts }
     }
 
     fn column(&self, sample: usize) -> u16 {
@@ -164,41 +224,27 @@ impl Scale {
     }
 
     /// Lists the samples that begin in a column, or else the one that covers it.
-    fn samples(&self, column: u16) -> std::ops::Range<usize> {
-        let [start, end] = [column, column + 1]
-            .map(|it| self.starts.partition_point(|start| *start < f64::from(it)));
-        start.min(end - 1)..end
+    fn samples(&self, column: u16) -> Range<usize> {
+        let first_from = |column| self.starts.partition_point(|&start| start < f64::from(column));
+        let end = first_from(column + 1);
+        first_from(column).min(end - 1)..end
     }
 }
 
-fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let (day, gauge, bottom) = (band.day, &band.indicator.gauge, area.bottom() - 1);
-    let tone = |at: usize| day.case_at(&band.indicator.states, at).map(|it| it.tone);
-    let now = day.current_sample();
+fn draw_curve(series: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let bottom = area.bottom() - 1;
     for column in 0..scale.width {
-        let (x, samples) = (scale.x + column, scale.samples(column));
-        let mut samples = samples.start..samples.end.min(now + 1);
-        // The column at "now" must agree with the headline, so it leaves an earlier state out.
-        if samples.contains(&now) {
-            samples.start = samples
-                .clone()
-                .rfind(|at| tone(*at) != tone(now))
-                .map_or(samples.start, |at| at + 1);
-        }
+        let x = scale.x + column;
+        let samples = plotted_samples(series, scale.samples(column));
         if samples.is_empty() {
             glyph((x, bottom), '·', StyleRole::Border, theme, buf);
             continue;
         }
-        let mean =
-            samples.clone().map(|at| day.value(gauge, at)).sum::<f64>() / samples.len() as f64;
-        // A dip that the indicator takes for noise is no error.
-        let is_good = |at| tone(at) == Some(Tone::Good);
-        let style = match mean {
-            _ if samples.clone().all(is_good) && mean > 0.5 => StyleRole::Contained,
-            ..0.1 => StyleRole::Failure,
-            0.1..0.9 => StyleRole::Error,
-            _ => StyleRole::Contained,
-        };
+
+        let sum: f64 =
+            samples.clone().map(|at| series.run.value(&series.indicator.gauge, at)).sum();
+        let mean = sum / samples.len() as f64;
+        let style = bar_style(series, samples, mean);
         // Compute the bar's height in eighths of a cell. A bar at 100% stops one eighth short of
         // the top, so that it does not touch the chart row above.
         let eighths = ((mean * f64::from(area.height * 8 - 1)).round() as usize).max(1);
@@ -208,44 +254,82 @@ fn draw_curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: 
     }
 }
 
-/// Lists the numbers that the sources publish for a curve, each with its sample.
-fn marks<'a>(band: &'a Series<'_>) -> impl Iterator<Item = (usize, f64)> + 'a {
-    let incident = band.day.incident;
-    incident.facts.iter().filter(|_| band.is_real).filter_map(|fact| {
-        let Test::Point { gauge, at, is, .. } = &fact.test else { return None };
-        (*gauge == band.indicator.gauge).then(|| (incident.clock.sample(*at), *is))
-    })
+/// Narrows the samples of one column to those that its bar shows. None is later than now.
+fn plotted_samples(series: &Series<'_>, in_column: Range<usize>) -> Range<usize> {
+    let now = series.run.current_sample();
+    let mut samples = in_column.start..in_column.end.min(now + 1);
+    // The column at "now" must agree with the headline, so it leaves an earlier state out.
+    if samples.contains(&now)
+        && let Some(last_in_other_state) =
+            samples.clone().rfind(|&at| series.tone_at(at) != series.tone_at(now))
+    {
+        samples.start = last_in_other_state + 1;
+    }
+    samples
+}
+
+fn bar_style(series: &Series<'_>, mut samples: Range<usize>, mean: f64) -> StyleRole {
+    // A dip that the indicator takes for noise is no error.
+    if mean > 0.5 && samples.all(|at| series.tone_at(at) == Some(Tone::Good)) {
+        return StyleRole::Contained;
+    }
+    match mean {
+        ..0.1 => StyleRole::Failure,
+        0.1..0.9 => StyleRole::Error,
+        _ => StyleRole::Contained,
+    }
 }
 
 /// Draws the chart's time axis. Labels the current time, both ends and the steps, skipping labels
 /// that would overlap.
 fn draw_time_axis(curves: &Curves<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let run = curves.measurements;
+    let mut axis = TimeAxis { theme, area, taken: Vec::new() };
+    if !run.is_over() {
+        let x = scale.column(run.current_sample());
+        let width = "▲ now".width() as u16;
+        if x + width <= area.right() {
+            axis.draw_label(x, StyleRole::Accent, "▲ now".to_owned(), buf);
+        } else {
+            axis.draw_label(x + 1 - width, StyleRole::Accent, "now ▲".to_owned(), buf);
+        }
+    }
+
+    for sample in labelled_samples(curves, scale.last) {
+        let label = run.incident.clock.label_at(sample);
+        let x = scale.column(sample).min(area.right() - label.width() as u16);
+        axis.draw_label(x, StyleRole::Muted, label, buf);
+    }
+}
+
+/// Lists the samples whose times the axis shows if there is room, the most important first.
+fn labelled_samples(curves: &Curves<'_>, last: usize) -> Vec<usize> {
     let clock = &curves.measurements.incident.clock;
-    let time = |at: usize| (at, StyleRole::Muted, clock.label_at(at));
-    let hours =
-        (1..scale.last).filter(|at| curves.stops.is_empty() && clock.time(*at).is_full_hour());
-    let hours = curves
-        .stops
-        .iter()
-        .copied()
-        .chain(clock.scale_changes().filter(|at| *at < scale.last))
-        .chain(hours);
-    let now = (!curves.measurements.is_over())
-        .then(|| (curves.measurements.current_sample(), StyleRole::Accent, "▲ now".to_owned()));
-    let mut used: Vec<(u16, u16)> = Vec::new();
-    for (at, style, label) in
-        now.into_iter().chain([time(0), time(scale.last)]).chain(hours.map(time))
-    {
-        let (width, x) = (label.width() as u16, scale.column(at));
-        let overflows = x + width > area.right();
-        let (x, label) = match overflows {
-            true if style == StyleRole::Accent => (x + 1 - width, "now ▲".to_owned()),
-            true => (area.right() - width, label),
-            false => (x, label),
-        };
-        if used.iter().all(|(from, to)| x > *to + 1 || x + width + 1 < *from) {
-            used.push((x, x + width));
-            Row::new(theme).say(style, label).draw(Rect { x, width, ..area }, buf);
+    let mut samples = vec![0, last];
+    samples.extend_from_slice(curves.stops);
+    samples.extend(clock.scale_changes().filter(|&at| at < last));
+    if curves.stops.is_empty() {
+        samples.extend((1..last).filter(|&at| clock.time(at).is_full_hour()));
+    }
+    samples
+}
+
+struct TimeAxis<'a> {
+    theme: &'a Theme,
+    area: Rect,
+    /// The columns of each label that has been drawn.
+    taken: Vec<Range<u16>>,
+}
+
+impl TimeAxis<'_> {
+    /// Draws a label, unless fewer than two blanks would separate it from an earlier one.
+    fn draw_label(&mut self, x: u16, style: StyleRole, label: String, buf: &mut Buffer) {
+        let width = label.width() as u16;
+        let is_clear =
+            self.taken.iter().all(|other| x > other.end + 1 || x + width + 1 < other.start);
+        if is_clear {
+            self.taken.push(x..x + width);
+            Row::new(self.theme).say(style, label).draw(Rect { x, width, ..self.area }, buf);
         }
     }
 }

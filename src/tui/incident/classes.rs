@@ -19,62 +19,70 @@ const GAP: usize = 2;
 /// Longer lines are hard to read.
 pub(super) const TEXT_COLUMNS_MAX: u16 = 110;
 
-/// Lists the steps of the cascade that have occurred, in order.
-fn classified(day: &IncidentRun) -> impl Iterator<Item = (usize, &'static Step)> {
-    let incident = day.incident;
-    day.timeline()
+/// Lists the steps of the cascade that have occurred, in order and with their indices.
+fn cascade_so_far(run: &IncidentRun) -> Vec<(usize, &'static Step)> {
+    run.timeline()
         .into_iter()
-        .map(move |it| (it.0, incident.step(it.0)))
-        .filter(|it| it.1.class.is_some())
+        .map(|(index, _)| (index, run.incident.step(index)))
+        .filter(|(_, step)| step.class.is_some())
+        .collect()
 }
 
 /// Lays out the class of each of these steps, in the colour of its role.
 pub(super) fn trail<'a>(steps: &[&Step], theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    const LEAD: &str = "CLASSES ";
+    const FIRST_LEAD: &str = "CLASSES ";
+    const LATER_LEAD: &str = "      ► ";
     let mut rows = Vec::<Row<'a>>::new();
-    for step in steps.iter().filter(|it| it.class.is_some()) {
+    for step in steps.iter().filter(|step| step.class.is_some()) {
         let class = step.class_title();
-        let fits = |row: &&mut Row<'_>| row.width() + class.len() + 3 <= width.into();
-        if let Some(row) = rows.last_mut().filter(fits) {
+        if let Some(row) = rows.last_mut()
+            && row.width() + class.len() + 3 <= width.into()
+        {
             row.add(StyleRole::Border, " ► ");
+            row.add(role_style(step), class);
         } else {
-            let lead = if rows.is_empty() {
-                LEAD.to_owned()
-            } else {
-                format!("{:>1$}", "► ", LEAD.len())
-            };
-            rows.push(Row::new(theme).say(StyleRole::Muted, lead));
+            let lead = if rows.is_empty() { FIRST_LEAD } else { LATER_LEAD };
+            rows.push(Row::new(theme).say(StyleRole::Muted, lead).say(role_style(step), class));
         }
-        rows.last_mut().into_iter().for_each(|row| row.add(role_style(step), class));
     }
     rows
 }
 
 /// Lists each step with its time, its class and its role, beneath a heading.
-pub(super) fn table<'a>(day: &IncidentRun, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let classes = day.incident.time_width() + GAP;
-    let roles =
-        classes + classified(day).map(|it| it.1.class_title().len() + GAP).max().unwrap_or(0);
-    let texts = roles + ROLE_WIDTH + GAP;
-    let is_long = classified(day).all(|it| texts + it.1.says.width() <= width.into());
-    let row = |(index, step): (usize, &Step)| {
-        let mut row = Row::new(theme).say(StyleRole::Muted, day.plain_time(index));
-        row.tab(classes);
-        row.add(role_style(step), step.class_title());
-        let depth = [Role::Error, Role::Failure].iter().position(|it| step.role == Some(*it));
-        row.tab(roles + depth.map_or(0, |it| INDENT * (it + 1)));
-        row.add(role_style(step), step.role_title());
-        row.tab(texts);
-        let text = step.short.as_ref().filter(|_| !is_long).unwrap_or(&step.says);
-        let mark = if step.source.is_none() { " (inferred)" } else { "" };
-        row.say(StyleRole::Text, text.clone())
-            .say(StyleRole::Muted, mark)
-            .wrapped(width.into(), texts)
-    };
-    let is_fitted = day.incident.facts.iter().any(|it| it.fitted);
+pub(super) fn table<'a>(run: &IncidentRun, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
+    let steps = cascade_so_far(run);
+    let class_width = steps.iter().map(|(_, step)| step.class_title().len() + GAP).max();
+    let class_column = run.incident.time_width() + GAP;
+    let role_column = class_column + class_width.unwrap_or(0);
+    let text_column = role_column + ROLE_WIDTH + GAP;
+    let full_texts_fit =
+        steps.iter().all(|(_, step)| text_column + step.says.width() <= width.into());
+
+    let is_fitted = run.incident.facts.iter().any(|fact| fact.fitted);
     let note = if is_fitted { "simulated times, fitted to the sources" } else { "simulated times" };
-    let heading = section_heading("THE CASCADE BY CLASS", &[note], theme, width);
-    [heading].into_iter().chain(classified(day).flat_map(row)).collect()
+    let mut rows = vec![section_heading("THE CASCADE BY CLASS", &[note], theme, width)];
+
+    for (index, step) in steps {
+        let text = if full_texts_fit { &step.says } else { step.short_text() };
+        let mut row = Row::new(theme).say(StyleRole::Muted, run.plain_time(index));
+        row.tab(class_column);
+        row.add(role_style(step), step.class_title());
+        row.tab(role_column + role_indent(step));
+        row.add(role_style(step), step.role_title());
+        row.tab(text_column);
+        row.add(StyleRole::Text, text.to_owned());
+        row.add(StyleRole::Muted, if step.source.is_none() { " (inferred)" } else { "" });
+        rows.extend(row.wrapped(width.into(), text_column));
+    }
+    rows
+}
+
+const fn role_indent(step: &Step) -> usize {
+    match step.role {
+        Some(Role::Error) => INDENT,
+        Some(Role::Failure) => 2 * INDENT,
+        _ => 0,
+    }
 }
 
 /// Names the classes that a second account gives the incident, but that none of its steps has.
@@ -90,30 +98,36 @@ pub(super) fn unsupported_classes(incident: &Incident) -> Vec<&'static str> {
 
 /// Lists the conclusions of an incident beneath a heading, if it has any.
 pub(super) fn conclusions<'a>(incident: &Incident, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let item = |(text, number): (&String, u32)| {
-        let lead = Row::new(theme).say(StyleRole::Accent, format!("{number:<3}"));
-        lead.hanging(StyleRole::Title, text, width.min(TEXT_COLUMNS_MAX).into())
-    };
-    let heading =
-        incident.conclusions.first().map(|_| section_heading("CONCLUSIONS", &[], theme, width));
-    heading.into_iter().chain(incident.conclusions.iter().zip(1..).flat_map(item)).collect()
+    if incident.conclusions.is_empty() {
+        return Vec::new();
+    }
+    let mut rows = vec![section_heading("CONCLUSIONS", &[], theme, width)];
+    for (index, text) in incident.conclusions.iter().enumerate() {
+        let number = Row::new(theme).say(StyleRole::Accent, format!("{:<3}", index + 1));
+        rows.extend(number.hanging(StyleRole::Title, text, width.min(TEXT_COLUMNS_MAX).into()));
+    }
+    rows
 }
 
-/// Draws the table in place of all else, and at the end the conclusions. Returns the rows used.
+/// Clears the area and draws the table. Once the incident is over, the conclusions follow if they
+/// fit. Returns the rows used.
 pub(in crate::tui) fn draw_cascade(
-    day: &IncidentRun,
+    run: &IncidentRun,
     theme: &Theme,
     area: Rect,
     buf: &mut Buffer,
 ) -> u16 {
-    let (mut rows, more) =
-        (table(day, theme, area.width), conclusions(day.incident, theme, area.width));
-    if day.is_over()
-        && let Some(spare) = usize::from(area.height).checked_sub(rows.len() + more.len())
-    {
-        rows.extend((spare > 0 && !more.is_empty()).then(|| Row::new(theme)));
-        rows.extend(more);
+    let mut rows = table(run, theme, area.width);
+    let conclusions = conclusions(run.incident, theme, area.width);
+    let needed = rows.len() + conclusions.len();
+    let height = usize::from(area.height);
+    if run.is_over() && !conclusions.is_empty() && needed <= height {
+        if needed < height {
+            rows.push(Row::new(theme));
+        }
+        rows.extend(conclusions);
     }
+
     Clear.render(area, buf);
     buf.set_style(area, theme.ink(StyleRole::Text));
     draw_rows(&rows, area, buf);

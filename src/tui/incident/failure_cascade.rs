@@ -5,7 +5,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
 use super::user_faults::UserFault;
-use crate::incidents::{Role, Step};
+use crate::incidents::{IncidentRun, Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::sim::collections::Sort;
 use crate::tui::widgets::scroll::Viewport;
@@ -14,6 +14,14 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Maximum width of a caption, so that its lines stay easy to read.
 const CAPTION_COLUMNS_MAX: usize = 140;
+
+// The indices of the table's columns.
+const TIME: usize = 0;
+const CLASS: usize = 1;
+const ROLE: usize = 2;
+const TEXT: usize = 3;
+const SOURCE: usize = 4;
+const COLUMNS: usize = 5;
 
 pub(super) const fn role_style(step: &Step) -> StyleRole {
     match step.role {
@@ -53,89 +61,100 @@ const DETAIL_LEVELS: [DetailLevel; 6] = [
 
 /// Returns the table cells for one event of the incident: its time, failure class, role (fault,
 /// error or failure), text and source.
-fn cells(view: &View<'_>, index: usize, form: DetailLevel) -> [String; 5] {
-    let (step, day) = (view.incident.step(index), &view.measurements);
+fn cells(view: &View<'_>, index: usize, detail: DetailLevel) -> [String; COLUMNS] {
+    let run = &view.measurements;
+    let step = view.incident.step(index);
+    let time = if view.baseline.is_some() { run.plain_time(index) } else { run.time_label(index) };
+    let class = if step.role.is_some() { step.class_title() } else { step.role_title() };
     let role = match step.role {
-        Some(Role::LatentFault) if !form.has_long_role => "latent",
+        Some(Role::LatentFault) if !detail.has_long_role => "latent",
         Some(_) => step.role_title(),
         None => "",
     };
-    let class = if step.role.is_some() { step.class_title() } else { step.role_title() };
-    let (time, source) = match (&view.baseline, form.source) {
-        (Some((_, real)), Source::Brief | Source::EventAndTime) => {
-            let there = real.occurred_at(index).map(|_| real.plain_time(index));
-            (
-                day.plain_time(index),
-                there
-                    .unwrap_or_else(|| if real.is_over() { "never" } else { "not yet" }.to_owned()),
-            )
+    let text = run.step_label(index, !detail.has_long_text);
+    [time, class.to_owned(), role.to_owned(), text, source_cell(view, index, detail.source)]
+}
+
+/// Names an event's sources. In a what-if, the cell has the event's time in the baseline instead.
+fn source_cell(view: &View<'_>, index: usize, source: Source) -> String {
+    let run = &view.measurements;
+    match (source, &view.baseline) {
+        (Source::None, _) => String::new(),
+        (_, Some(baseline)) => time_in_baseline(&baseline.run, index),
+        (Source::Brief, None) => {
+            let event_source = view.incident.step(index).source_name();
+            match run.time_source(index) {
+                Some(time_source) => format!("{event_source}, {time_source}"),
+                None => event_source.to_owned(),
+            }
         }
-        (Some(_), Source::None) => (day.plain_time(index), String::new()),
-        (_, Source::None) => (day.time_label(index), String::new()),
-        (_, Source::Brief) => {
-            let time = day.time_source(index).map(|by| format!(", {by}")).unwrap_or_default();
-            (day.time_label(index), format!("{}{time}", step.source_name()))
-        }
-        (_, Source::EventAndTime) => (day.time_label(index), day.source_label(index)),
-    };
-    [time, class.to_owned(), role.to_owned(), day.step_label(index, !form.has_long_text), source]
+        (Source::EventAndTime, None) => run.source_label(index),
+    }
+}
+
+fn time_in_baseline(baseline: &IncidentRun, index: usize) -> String {
+    if baseline.occurred_at(index).is_some() {
+        baseline.plain_time(index)
+    } else if baseline.is_over() {
+        "never".to_owned()
+    } else {
+        "not yet".to_owned()
+    }
 }
 
 /// Returns the column widths of the table of the incident's events. They also allow for events that
 /// have not happened yet, so that the columns do not move during the replay.
-fn widths(view: &View<'_>, form: DetailLevel) -> [usize; 5] {
-    let mut widths = [0; 5];
-    widths[0] = view.incident.time_width();
-    widths[4] = if view.baseline.is_some() { widths[0] } else { 0 };
+fn column_widths(view: &View<'_>, detail: DetailLevel) -> [usize; COLUMNS] {
+    let is_what_if = view.baseline.is_some();
+    let mut widths = [0; COLUMNS];
+    widths[TIME] = view.incident.time_width();
+    if is_what_if && detail.source != Source::None {
+        widths[SOURCE] = widths[TIME];
+    }
+
     for (index, step) in view.incident.steps().enumerate() {
-        let mut cells = cells(view, index, form).map(|cell| cell.width());
-        let time = step.time.as_ref().filter(|time| time.by != step.source_name());
-        if let (Some(time), Source::EventAndTime, None) = (time, form.source, &view.baseline) {
-            cells[4] = format!("{}; time: {}", step.source_name(), time.by).width();
+        if step.only_in_what_ifs && !is_what_if {
+            continue;
         }
-        if view.baseline.is_some() || !step.only_in_what_ifs {
-            widths = std::array::from_fn(|column| widths[column].max(cells[column]));
+        let mut cell_widths = cells(view, index, detail).map(|cell| cell.width());
+        // The cell names the time's source only once the event has happened on time.
+        if !is_what_if
+            && detail.source == Source::EventAndTime
+            && let Some(time) = &step.time
+            && time.by != step.source_name()
+        {
+            cell_widths[SOURCE] = format!("{}; time: {}", step.source_name(), time.by).width();
+        }
+        for (width, cell_width) in widths.iter_mut().zip(cell_widths) {
+            *width = cell_width.max(*width);
         }
     }
-    widths[4] *= usize::from(form.source != Source::None);
     widths
 }
 
 /// Builds the heading and the list of the incident's events so far, in at most `room` rows.
 pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usize) -> Vec<Row<'a>> {
-    let needed = |detail_level: &DetailLevel| {
-        widths(view, *detail_level).iter().map(|width| width + 1).sum::<usize>()
-    };
-    let fitting =
-        DETAIL_LEVELS.into_iter().find(|detail_level| needed(detail_level) <= usize::from(width));
-    let detail_level = fitting.unwrap_or(DETAIL_LEVELS[DETAIL_LEVELS.len() - 1]);
-    let gap = (usize::from(width).saturating_sub(needed(&detail_level)) / 5).min(2) + 1;
-    let table = Table {
-        detail_level,
-        column_widths: widths(view, detail_level),
-        gap,
-        is_folded: fitting.is_none(),
-    };
-    let room = room.saturating_sub(1) / (1 + usize::from(table.is_folded));
-    let selected = view.selected();
-    let steps = view.visible_events().into_iter().map(|(step, at)| {
-        let is_selected = Some(step) == selected;
-        (at, is_selected, table.rows(view, step, is_selected, theme))
-    });
-    let follows_faults = view.player.selected.is_none();
-    let faults = view.user_faults.iter();
-    let faults =
-        faults.map(|it| (it.sample, follows_faults, vec![table.fault_row(view, it, theme)]));
-    let mut entries: Vec<_> = steps.chain(faults).collect();
-    entries.order_by_key(|(at, ..)| *at);
-    let place = entries.iter().rposition(|(_, is_focus, _)| *is_focus).unwrap_or(0);
-    let first = Viewport::around(place, entries.len(), room).above;
-    let title = match entries.len().saturating_sub(room) {
+    let table = Table::fitting(view, width.into());
+    let entries = table.entries(view, theme);
+
+    let rows_per_entry = if table.is_folded { 2 } else { 1 };
+    let capacity = room.saturating_sub(1) / rows_per_entry;
+    let focus = entries.iter().rposition(|entry| entry.has_focus).unwrap_or(0);
+    let first = Viewport::around(focus, entries.len(), capacity).above;
+
+    let title = match entries.len().saturating_sub(capacity) {
         0 => "THE CASCADE".to_owned(),
         hidden => format!("THE CASCADE ({hidden} more {})", theme.up_down()),
     };
-    let notes: &[&str] = match (&view.baseline, detail_level.source) {
-        _ if room == 0 => &[],
+    let notes = if capacity == 0 { &[] } else { legends(view, table.detail_level.source) };
+    let mut rows = vec![section_heading(&title, notes, theme, width)];
+    rows.extend(entries.into_iter().skip(first).take(capacity).flat_map(|entry| entry.rows));
+    rows
+}
+
+/// Returns the wordings of the table's legend, longest first.
+const fn legends(view: &View<'_>, source: Source) -> &'static [&'static str] {
+    match (&view.baseline, source) {
         (Some(_), Source::None) => &["* scripted  simulated times"],
         (Some(_), _) => &[
             "* scripted  simulated times; the baseline's on the right",
@@ -145,14 +164,20 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usiz
             "* scripted  ~ simulated time; the others are documented",
             "* scripted  ~ simulated time",
         ],
-    };
-    let shown = entries.into_iter().skip(first).take(room).flat_map(|(.., rows)| rows);
-    std::iter::once(section_heading(&title, notes, theme, width)).chain(shown).collect()
+    }
+}
+
+/// An event or a user's fault in the table.
+struct Entry<'a> {
+    sample: usize,
+    /// The table scrolls to the last entry that has this set.
+    has_focus: bool,
+    rows: Vec<Row<'a>>,
 }
 
 struct Table {
     detail_level: DetailLevel,
-    column_widths: [usize; 5],
+    column_widths: [usize; COLUMNS],
     gap: usize,
     /// Whether each event's description goes on a second row, because the screen is too narrow to
     /// fit the event on a single row.
@@ -160,16 +185,56 @@ struct Table {
 }
 
 impl Table {
+    /// Chooses the most detailed table that fits, or else folds the least detailed one.
+    fn fitting(view: &View<'_>, width: usize) -> Table {
+        let [wider @ .., narrowest] = DETAIL_LEVELS;
+        wider
+            .into_iter()
+            .map(|detail_level| Table::new(view, detail_level, width))
+            .find(|table| !table.is_folded)
+            .unwrap_or_else(|| Table::new(view, narrowest, width))
+    }
+
+    fn new(view: &View<'_>, detail_level: DetailLevel, width: usize) -> Table {
+        let column_widths = column_widths(view, detail_level);
+        let needed = column_widths.iter().sum::<usize>() + COLUMNS;
+        let extra_gap = (width.saturating_sub(needed) / COLUMNS).min(2);
+        Table { detail_level, column_widths, gap: 1 + extra_gap, is_folded: needed > width }
+    }
+
+    /// Lays out the visible events and the user's faults, in chronological order.
+    fn entries<'a>(&self, view: &View<'_>, theme: &'a Theme) -> Vec<Entry<'a>> {
+        let selected = view.selected();
+        let mut entries = Vec::new();
+        for (step, sample) in view.visible_events() {
+            let is_selected = Some(step) == selected;
+            let rows = self.step_rows(view, step, is_selected, theme);
+            entries.push(Entry { sample, has_focus: is_selected, rows });
+        }
+        for fault in &view.user_faults {
+            entries.push(Entry {
+                sample: fault.sample,
+                has_focus: view.player.selected.is_none(),
+                rows: vec![self.fault_row(view, fault, theme)],
+            });
+        }
+        entries.order_by_key(|entry| entry.sample);
+        entries
+    }
+
     fn fault_row<'a>(&self, view: &View<'_>, fault: &UserFault, theme: &'a Theme) -> Row<'a> {
-        let [time, class, role, ..] = self.column_widths;
-        let (at, gap) = (view.incident.clock.label_at(fault.sample), " ".repeat(self.gap));
+        let [time_width, class_width, role_width, ..] = self.column_widths;
+        let gap = " ".repeat(self.gap);
+        let time = view.incident.clock.label_at(fault.sample);
+        let class = fault.class;
+        let role = "fault";
         Row::new(theme)
-            .say(StyleRole::Muted, format!(" {at:>time$}{gap}"))
-            .say(StyleRole::Active, format!("{:class$}{gap}{:role$}{gap}", fault.class, "fault"))
+            .say(StyleRole::Muted, format!(" {time:>time_width$}{gap}"))
+            .say(StyleRole::Active, format!("{class:class_width$}{gap}{role:role_width$}{gap}"))
             .say(StyleRole::Text, format!("Yours: {}", fault.effect))
     }
 
-    fn rows<'a>(
+    fn step_rows<'a>(
         &self,
         view: &View<'_>,
         step: usize,
@@ -177,22 +242,39 @@ impl Table {
         theme: &'a Theme,
     ) -> Vec<Row<'a>> {
         let mut cells = cells(view, step, self.detail_level);
-        let mut label = role_style(view.incident.step(step));
+        cells[TIME] = format!("{:>width$}", cells[TIME], width = self.column_widths[TIME]);
+        let mut label_style = role_style(view.incident.step(step));
         if view.visibility(step) == Visibility::Unlabelled {
-            (cells[1], cells[2], label) = ("?".to_owned(), "?".to_owned(), StyleRole::Accent);
+            "?".clone_into(&mut cells[CLASS]);
+            "?".clone_into(&mut cells[ROLE]);
+            label_style = StyleRole::Accent;
         }
-        cells[0] = format!("{:>1$}", cells[0], self.column_widths[0]);
-        let text = if is_selected { StyleRole::Title } else { StyleRole::Text };
-        let below = self.is_folded.then(|| format!("   {}", std::mem::take(&mut cells[3])));
-        let mut row = Row::new(theme).say(StyleRole::Accent, if is_selected { "►" } else { " " });
-        let inks = [StyleRole::Muted, label, label, text, StyleRole::Muted];
-        let mut column = 1;
-        for ((cell, style), width) in cells.into_iter().zip(inks).zip(self.column_widths) {
-            row.add(StyleRole::Text, " ".repeat(column - row.width().min(column)));
-            row.add(style, cell);
-            column += width + self.gap;
+        let text_style = if is_selected { StyleRole::Title } else { StyleRole::Text };
+        let styles = [StyleRole::Muted, label_style, label_style, text_style, StyleRole::Muted];
+        let marker = Row::new(theme).say(StyleRole::Accent, if is_selected { "►" } else { " " });
+
+        if !self.is_folded {
+            return vec![self.append_cells(marker, cells, styles)];
         }
-        std::iter::once(row).chain(below.map(|below| Row::new(theme).say(text, below))).collect()
+        let text = std::mem::take(&mut cells[TEXT]);
+        let second_row = Row::new(theme).say(text_style, format!("   {text}"));
+        vec![self.append_cells(marker, cells, styles), second_row]
+    }
+
+    /// Appends each cell in its column, after the one column of the selection marker.
+    fn append_cells<'a>(
+        &self,
+        mut row: Row<'a>,
+        cells: [String; COLUMNS],
+        styles: [StyleRole; COLUMNS],
+    ) -> Row<'a> {
+        let mut column: usize = 1;
+        for (index, cell) in cells.into_iter().enumerate() {
+            row.add(StyleRole::Text, " ".repeat(column.saturating_sub(row.width())));
+            row.add(styles[index], cell);
+            column += self.column_widths[index] + self.gap;
+        }
+        row
     }
 }
 
@@ -203,15 +285,17 @@ pub(super) fn caption<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<
     if !view.user_faults.is_empty() && view.player.selected.is_none() {
         return Vec::new();
     }
-    let text =
-        view.selected().map_or_else(|| view.incident.summary.clone(), |step| details(view, step));
+    let text = match view.selected() {
+        Some(step) => details(view, step),
+        None => view.incident.summary.clone(),
+    };
     Row::new(theme).hanging(StyleRole::Accent, &text, usize::from(width).min(CAPTION_COLUMNS_MAX))
 }
 
 /// Returns the description of one event of the incident. When an altered rerun (a what-if) is
 /// shown, adds a prefix to say that the text describes the real incident.
-pub(super) fn details(view: &View<'_>, step: usize) -> String {
-    let step = view.incident.step(step);
+pub(super) fn details(view: &View<'_>, index: usize) -> String {
+    let step = view.incident.step(index);
     if view.baseline.is_some() && !step.only_in_what_ifs {
         format!("In the baseline: {}", step.details)
     } else {

@@ -1,17 +1,17 @@
 //! Handles user actions, such as seeking or opening a page, in the incident view.
 
-use super::screen_layout::View;
+use std::collections::BTreeSet;
+
+use super::screen_layout::{View, shown_player};
 use super::text_pages;
 use crate::lab::Names;
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::{Instant, Span};
 use crate::tui::input::action::{Action, Arrow};
-use crate::tui::widgets::scroll;
-use crate::tui::widgets::scroll::PAGE_ROWS;
-
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page, SeekTarget};
 use crate::tui::views::view_inputs::Selection;
+use crate::tui::widgets::scroll::{self, PAGE_ROWS};
 use crate::tui::widgets::theme::Theme;
 
 /// Whether the incident view handled a user action.
@@ -20,6 +20,12 @@ pub(in crate::tui) enum Handled {
     No,
     /// The incident view handled the action, and may have a message for the user.
     Yes(Option<String>),
+}
+
+impl Handled {
+    fn with_message(message: &str) -> Handled {
+        Handled::Yes(Some(message.to_owned()))
+    }
 }
 
 pub(in crate::tui) const BEHIND: &str =
@@ -31,56 +37,92 @@ const fn needs_session(action: Action) -> bool {
     matches!(action, Class(_) | Inject(..) | Heal | HealAll | Share | Switches)
 }
 
+/// What the view shows at the moment of an action.
+struct Snapshot {
+    /// The indices of the listed steps, in chronological order.
+    steps: Vec<usize>,
+    selected_step: Option<usize>,
+    /// How many rows of the open text page do not fit on the screen.
+    hidden_rows: usize,
+    is_over: bool,
+}
+
+impl Snapshot {
+    fn of(view: &View<'_>, theme: &Theme, (width, height): (u16, u16)) -> Snapshot {
+        let rows = text_pages::rows(view, theme, width.saturating_sub(2)).len();
+        let visible_rows = usize::from(height.saturating_sub(3));
+        Snapshot {
+            steps: view.visible_steps(),
+            selected_step: view.selected(),
+            hidden_rows: rows.saturating_sub(visible_rows),
+            is_over: view.measurements.is_over(),
+        }
+    }
+}
+
 /// Applies an action to the incident view, if that view is shown.
 pub(in crate::tui) fn handle_action(
     lab: &mut Lab,
-
     theme: &Theme,
     size: (u16, u16),
     action: Action,
 ) -> Handled {
-    let Some(player) = lab.incident.shown().filter(|_| super::is_shown(lab)) else {
-        return Handled::No;
-    };
-    let view = View::of(player, lab);
-    let (steps, selected) = (view.visible_events(), view.selected());
-    let rows = text_pages::rows(&view, theme, size.0.saturating_sub(2)).len();
-    let (first, hidden) = (player.scroll, rows.saturating_sub(size.1.saturating_sub(3).into()));
-    let scrolled =
-        |way, by: isize| scroll::by(first, if way == Arrow::Up { -by } else { by }, hidden);
-    let is_led = lab.leading_lesson().is_some();
-    let (is_free, is_telling) = (lab.user_controls_time(), lab.is_telling_story());
-    let is_over = view.measurements.is_over();
-    let Some(player) = lab.incident.shown_mut() else { return Handled::No };
-    let mut message = None;
+    let Some(player) = shown_player(lab) else { return Handled::No };
+    let snapshot = Snapshot::of(&View::of(player, lab), theme, size);
+
+    if action == Action::Open && lab.is_telling_story() {
+        return Handled::Yes(continue_story(lab));
+    }
+    if player.page == Page::WhatIfs && is_menu_action(action) {
+        return Handled::Yes(handle_menu_action(lab, action));
+    }
+    if let Some(reason) = refusal(lab, player, &snapshot, action) {
+        return Handled::with_message(reason);
+    }
+    match handle_page_action(lab, &snapshot, action) {
+        Handled::No if !lab.is_in_exercise() => handle_playback_action(lab, &snapshot, action),
+        handled => handled,
+    }
+}
+
+/// Says why an action is not possible at the moment, if it is not.
+fn refusal(
+    lab: &Lab,
+    player: &IncidentPlayer,
+    snapshot: &Snapshot,
+    action: Action,
+) -> Option<&'static str> {
+    let is_led_by_lesson = lab.leading_lesson().is_some();
     match action {
-        Action::Open if is_telling => message = go_on(lab),
-        _ if player.page == Page::WhatIfs && handle_menu_action(player, action, &mut message) => {
-            if player.page == Page::Cascade && is_free {
-                start_seek(lab, SeekTarget::Opening);
-                lab.running = true;
-            }
+        Action::Why | Action::Observe | Action::Details | Action::Compare if is_led_by_lesson => {
+            Some("This would give the answers away. Press F for the lab.")
         }
-        Action::Why | Action::Observe | Action::Details | Action::Compare if is_led => {
-            message = Some("This would give the answers away. Press F for the lab.".to_owned());
-        }
-        Action::Why | Action::Open if selected.is_none() && !is_led => {
-            message =
-                Some("Nothing has gone wrong yet, so there is nothing to explain.".to_owned());
+        Action::Why | Action::Open if snapshot.selected_step.is_none() && !is_led_by_lesson => {
+            Some("Nothing has gone wrong yet, so there is nothing to explain.")
         }
         Action::Compare | Action::Remedy if player.incident.what_ifs.is_empty() => {
-            message = Some("This outage has no what-ifs.".to_owned());
+            Some("This outage has no what-ifs.")
         }
-        Action::Why | Action::Open if !is_led => toggle_page(lab, Page::Explanation),
         Action::Class(_) if !player.compared_what_ifs.is_empty() => {
-            message = Some("Go back to the baseline to inject a fault.".to_owned());
+            Some("Go back to the baseline to inject a fault.")
         }
+        _ => None,
+    }
+}
 
+/// Handles an action that opens, closes or scrolls a page, or changes what is selected.
+fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) -> Handled {
+    let is_led_by_lesson = lab.leading_lesson().is_some();
+    let user_controls_time = lab.user_controls_time();
+    let Some(player) = lab.incident.shown_mut() else { return Handled::No };
+    match action {
+        Action::Why | Action::Open if !is_led_by_lesson => toggle_page(lab, Page::Explanation),
         // An outage's fixes are its what-ifs.
-        Action::Compare | Action::Remedy if !is_led => toggle_page(lab, Page::WhatIfs),
+        Action::Compare | Action::Remedy if !is_led_by_lesson => toggle_page(lab, Page::WhatIfs),
         Action::Observe => toggle_page(lab, Page::ExternalAccount),
         Action::Details => toggle_page(lab, Page::Sources),
         Action::Picture | Action::Zoom => toggle_page(lab, Page::Chart),
+
         Action::Back if !matches!(player.page, Page::Cascade | Page::Summary) => {
             player.open(Page::Cascade);
         }
@@ -88,155 +130,206 @@ pub(in crate::tui) fn handle_action(
             player.compare(Vec::new());
             start_seek(lab, SeekTarget::Sample(lab.shown_sample()));
         }
-        Action::Back if is_free && player.selected.is_some() => player.selected = None,
-        Action::Page(way @ (Arrow::Up | Arrow::Down)) => player.scroll = scrolled(way, PAGE_ROWS),
-        Action::Move(way @ (Arrow::Up | Arrow::Down)) => match player.page {
-            Page::ExternalAccount | Page::Sources => player.scroll = scrolled(way, 1),
-            _ => select(player, &steps, selected, way),
-        },
-        Action::NextPane | Action::PreviousPane => {
-            message = cycle_target(lab, action == Action::NextPane);
-        }
-        _ if lab.guide.is_some() => return Handled::No,
-        Action::Run if is_over => message = Some("The day is over. Press r to restart.".to_owned()),
-        Action::Run => {
-            player.selected = None;
-            return Handled::No;
-        }
-        _ if seek(lab, action) => {}
-        Action::Heal | Action::HealAll if lab.heals_by_repair() => return Handled::No,
-        _ if needs_session(action) && !lab.catch_up_with_story() => {
-            message = Some(BEHIND.to_owned());
-        }
+        Action::Back if user_controls_time && player.selected.is_some() => player.selected = None,
 
+        Action::Page(direction @ (Arrow::Up | Arrow::Down)) => {
+            scroll_page(player, snapshot, direction, PAGE_ROWS);
+        }
+        Action::Move(direction @ (Arrow::Up | Arrow::Down)) => match player.page {
+            Page::ExternalAccount | Page::Sources => scroll_page(player, snapshot, direction, 1),
+            _ => move_selection(player, snapshot, direction),
+        },
+        Action::NextPane | Action::PreviousPane => return Handled::Yes(cycle_target(lab, action)),
         _ => return Handled::No,
     }
-    Handled::Yes(message)
+    Handled::Yes(None)
+}
+
+/// Handles an action that moves through time, and prepares for one that the lab will handle.
+fn handle_playback_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) -> Handled {
+    if let Some(target) = seek_target(lab, action) {
+        start_seek(lab, target);
+        return Handled::Yes(None);
+    }
+    match action {
+        Action::Run if snapshot.is_over => {
+            Handled::with_message("The day is over. Press r to restart.")
+        }
+        Action::Run => {
+            if let Some(player) = lab.incident.shown_mut() {
+                player.selected = None;
+            }
+            Handled::No
+        }
+        Action::Heal | Action::HealAll if lab.heals_by_repair() => Handled::No,
+        _ if needs_session(action) => {
+            let has_caught_up = lab.catch_up_with_story();
+            if has_caught_up { Handled::No } else { Handled::with_message(BEHIND) }
+        }
+        _ => Handled::No,
+    }
 }
 
 /// Goes to the story's next sentence, or says that there is none.
-fn go_on(lab: &mut Lab) -> Option<String> {
+fn continue_story(lab: &mut Lab) -> Option<String> {
     let player = lab.incident.shown()?;
-    if player.page == Page::Summary {
-        let offer = match player.incident {
-            incident if incident.retold_by.is_some() && player.is_baseline(lab.session()) => {
-                "o to compare the classes"
-            }
-            incident if incident.what_ifs.is_empty() => "r to restart",
-            _ => "= for a what-if",
-        };
-        return Some(format!("This is the end of the story. Press {offer}."));
+    if player.page != Page::Summary {
+        start_seek(lab, SeekTarget::NextStep);
+        return None;
     }
-    start_seek(lab, SeekTarget::NextStep);
-    None
+
+    let offer = if player.incident.retold_by.is_some() && player.is_baseline(lab.session()) {
+        "o to compare the classes"
+    } else if player.incident.what_ifs.is_empty() {
+        "r to restart"
+    } else {
+        "= for a what-if"
+    };
+    Some(format!("This is the end of the story. Press {offer}."))
 }
 
 /// Opens a page of the incident view, or closes it if it is already open. Outside lessons and
 /// talks, any page but the chart pauses the replay.
 fn toggle_page(lab: &mut Lab, page: Page) {
-    let is_free = lab.user_controls_time();
     let Some(player) = lab.incident.shown_mut() else { return };
     player.open(if player.page == page { Page::Cascade } else { page });
-    lab.running &= !is_free || page == Page::Chart;
+    if lab.user_controls_time() && page != Page::Chart {
+        lab.running = false;
+    }
 }
 
-fn select(
-    player: &mut IncidentPlayer,
-    steps: &[(usize, usize)],
-    selected: Option<usize>,
-    direction: Arrow,
-) {
-    let Some(row) = steps.iter().position(|(step, _)| Some(*step) == selected) else { return };
-    let row =
+fn scroll_page(player: &mut IncidentPlayer, snapshot: &Snapshot, direction: Arrow, rows: isize) {
+    let offset = if direction == Arrow::Up { -rows } else { rows };
+    player.scroll = scroll::by(player.scroll, offset, snapshot.hidden_rows);
+}
+
+/// Selects the step above or below the selected one.
+fn move_selection(player: &mut IncidentPlayer, snapshot: &Snapshot, direction: Arrow) {
+    let Snapshot { steps, selected_step, .. } = snapshot;
+    let Some(row) = steps.iter().position(|&step| Some(step) == *selected_step) else { return };
+    let new_row =
         if direction == Arrow::Up { row.saturating_sub(1) } else { (row + 1).min(steps.len() - 1) };
-    player.selected = Some(steps[row].0);
+    player.selected = Some(steps[new_row]);
     player.open(if player.page == Page::Explanation { Page::Explanation } else { Page::Cascade });
 }
 
-/// Handles an action in the menu of alternative scenarios (what-ifs). Returns whether the action
-/// was handled.
-fn handle_menu_action(
-    player: &mut IncidentPlayer,
-    action: Action,
-    message: &mut Option<String>,
-) -> bool {
+const fn is_menu_action(action: Action) -> bool {
+    matches!(
+        action,
+        Action::Move(Arrow::Up | Arrow::Down) | Action::Run | Action::Class(_) | Action::Open
+    )
+}
+
+/// Handles an action in the menu of alternative scenarios (what-ifs). Returns a message for the
+/// user, if there is one.
+fn handle_menu_action(lab: &mut Lab, action: Action) -> Option<String> {
+    let player = lab.incident.shown_mut()?;
     let (cursor, ticked) = &mut player.menu;
     let count = player.incident.what_ifs.len();
     match action {
         Action::Move(Arrow::Up) => *cursor = cursor.saturating_sub(1),
         Action::Move(Arrow::Down) => *cursor = (*cursor + 1).min(count - 1),
-        Action::Run | Action::Class(_) => {
-            if let Action::Class(digit) = action {
-                let Some(index) = ('1'..='9').take(count).position(|d| d == digit) else {
-                    return true;
-                };
+        Action::Run => toggle_tick(ticked, *cursor),
+        Action::Class(digit) => {
+            if let Some(index) = ('1'..='9').take(count).position(|key| key == digit) {
                 *cursor = index;
-            }
-            if !ticked.remove(cursor) {
-                ticked.insert(*cursor);
+                toggle_tick(ticked, index);
             }
         }
-        Action::Open => {
-            let mut chosen = ticked.clone();
-            if chosen.is_empty() || chosen.iter().eq(player.applied.1.iter().flatten()) {
-                chosen.insert(*cursor);
-            }
-            let chosen: Vec<usize> = chosen.into_iter().collect();
-            match player.incident.scenario_with(&chosen) {
-                Ok(_) => {
-                    player.revealed.extend(chosen.iter().filter(|_| chosen.len() == 1));
-                    player.compare(chosen);
-                }
-                Err(wrong) => *message = Some(format!("These cannot be combined: {wrong}")),
-            }
-        }
-        _ => return false,
+        Action::Open => return run_chosen_what_ifs(lab),
+        _ => {}
     }
-    true
+    None
+}
+
+fn toggle_tick(ticked: &mut BTreeSet<usize>, index: usize) {
+    if ticked.contains(&index) {
+        ticked.remove(&index);
+    } else {
+        ticked.insert(index);
+    }
+}
+
+/// Shows the run with the what-ifs that the user has chosen, or says why it cannot.
+fn run_chosen_what_ifs(lab: &mut Lab) -> Option<String> {
+    let player = lab.incident.shown_mut()?;
+    let chosen = chosen_what_ifs(player);
+    if let Err(error) = player.incident.scenario_with(&chosen) {
+        return Some(format!("These cannot be combined: {error}"));
+    }
+
+    if let [only] = chosen[..] {
+        player.revealed.insert(only);
+    }
+    player.compare(chosen);
+    if lab.user_controls_time() {
+        start_seek(lab, SeekTarget::Opening);
+        lab.running = true;
+    }
+    None
+}
+
+/// Lists the ticked what-ifs. Unless the user has changed the ticks from those of the current run,
+/// the one under the cursor counts too.
+fn chosen_what_ifs(player: &IncidentPlayer) -> Vec<usize> {
+    let (cursor, ticked) = &player.menu;
+    let (_, applied) = &player.applied;
+    let mut chosen = ticked.clone();
+    if ticked.is_empty() || ticked.iter().eq(applied.as_deref().unwrap_or_default()) {
+        chosen.insert(*cursor);
+    }
+    chosen.into_iter().collect()
 }
 
 /// Moves the target of injected faults to the next or the previous service.
-fn cycle_target(lab: &mut Lab, forwards: bool) -> Option<String> {
-    let names = Names::of(lab.session().scenario());
-    let firsts = lab.session().scenario().first_instances();
-    let here = firsts.iter().position(|node| Selection::Member(*node) == lab.selection());
-    let step = if forwards { 1 } else { firsts.len().checked_sub(1)? };
-    let node = *firsts.get(here.map_or(0, |here| (here + step) % firsts.len()))?;
+fn cycle_target(lab: &mut Lab, action: Action) -> Option<String> {
+    let scenario = lab.session().scenario();
+    let names = Names::of(scenario);
+    let targets = scenario.first_instances();
+
+    let current = targets.iter().position(|node| Selection::Member(*node) == lab.selection());
+    let index = match current {
+        None => 0,
+        Some(current) if action == Action::NextPane => (current + 1) % targets.len(),
+        Some(current) => (current + targets.len() - 1) % targets.len(),
+    };
+    let node = *targets.get(index)?;
     lab.aim = Selection::Member(node);
     Some(format!("The keys 1 to 9 now inject faults into {}.", names.name(node)?))
 }
 
-/// Handles an action that moves through the incident's timeline, such as jumping to its next event.
-/// Returns whether the action was handled.
-fn seek(lab: &mut Lab, action: Action) -> bool {
-    let Some(player) = lab.incident.shown() else { return false };
-    let (now, last) = (lab.shown_sample(), player.incident.last_sample());
-    let goal = match action {
-        Action::NextMilestone | Action::Move(Arrow::Right) => SeekTarget::NextStep,
-        Action::PreviousMilestone | Action::Move(Arrow::Left) => SeekTarget::PreviousStep,
-        Action::Next => SeekTarget::Sample(last.min(now + 1)),
-        Action::Previous => SeekTarget::Sample(now.saturating_sub(1)),
-        Action::Beginning => SeekTarget::Opening,
-        Action::Frontier => SeekTarget::Sample(last),
-        _ => return false,
-    };
-    start_seek(lab, goal);
-    true
+/// Returns where an action goes on the incident's timeline, such as to its next event.
+fn seek_target(lab: &Lab, action: Action) -> Option<SeekTarget> {
+    let last = lab.incident.shown()?.incident.last_sample();
+    let now = lab.shown_sample();
+    match action {
+        Action::NextMilestone | Action::Move(Arrow::Right) => Some(SeekTarget::NextStep),
+        Action::PreviousMilestone | Action::Move(Arrow::Left) => Some(SeekTarget::PreviousStep),
+        Action::Next => Some(SeekTarget::Sample(last.min(now + 1))),
+        Action::Previous => Some(SeekTarget::Sample(now.saturating_sub(1))),
+        Action::Beginning => Some(SeekTarget::Opening),
+        Action::Frontier => Some(SeekTarget::Sample(last)),
+        _ => None,
+    }
 }
 
-fn start_seek(lab: &mut Lab, goal: SeekTarget) {
+fn start_seek(lab: &mut Lab, target: SeekTarget) {
     lab.running = false;
     if let Some(player) = lab.incident.shown_mut() {
-        player.pending_seek = Some(goal);
+        player.pending_seek = Some(target);
     }
     lab.complete_seek();
 }
 
 /// Jumps to a typed UTC time. A duration since the start, such as `320s`, works too.
 pub(in crate::tui) fn go_to(lab: &mut Lab, typed: &str) -> Result<(), String> {
-    let Some(incident) = lab.incident.shown().map(|player| player.incident) else { return Ok(()) };
-    let simulated = Span::parse(typed).map(|span| Instant(span.0).min(incident.end()));
-    let at = incident.parse_instant(typed).or_else(|wrong| simulated.map_err(|_| wrong))?;
+    let Some(player) = lab.incident.shown() else { return Ok(()) };
+    let incident = player.incident;
+    let at = match (incident.parse_instant(typed), Span::parse(typed)) {
+        (Ok(at), _) => at,
+        (Err(_), Ok(since_start)) => Instant(since_start.0).min(incident.end()),
+        (Err(time_error), Err(_)) => return Err(time_error),
+    };
     if lab.is_in_exercise() && at > lab.session().frontier().at {
         return Err("The lesson has not got there yet.".to_owned());
     }

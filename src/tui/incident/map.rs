@@ -1,25 +1,29 @@
-//! An incident's map, with the way of one request beneath its boxes.
+//! An incident's map, with the path of one request beneath its boxes.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::system_diagram::SystemDiagram;
-use crate::incidents::{Element, Fate, IncidentRun, TRIP_US};
+use super::screen_layout::skip_rows;
+use super::system_diagram::{Highlight, SystemDiagram};
+use crate::incidents::{Fate, IncidentRun, TRIP_US};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::split_top;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The part of a trip that its lookup takes.
 const LOOKUP_US: u64 = TRIP_US / 3;
+/// The progress of a request that has reached its destination.
+const ONE_WAY: u16 = 100;
+/// The progress of a request whose response has returned.
+const ROUND_TRIP: u16 = 2 * ONE_WAY;
 
 #[derive(Clone, Copy)]
 pub(in crate::tui) struct Map<'a> {
-    pub day: &'a IncidentRun,
+    pub run: &'a IncidentRun,
     /// The places and links to draw, or none for all.
     pub labels: &'a [String],
-    /// The labels to highlight, and their colour.
-    pub focus: (&'a [String], StyleRole),
+    pub highlight: Highlight<'a>,
     /// If given, the rows beneath the boxes are drawn only if they have one of these texts.
     pub subjects: Option<&'a [&'a str]>,
     /// How far the request has got, or `None` while it rests.
@@ -27,59 +31,74 @@ pub(in crate::tui) struct Map<'a> {
     pub only_lookup: bool,
 }
 
-/// One row beneath the boxes.
+/// One row beneath the boxes, along which a lookup or a request travels.
 struct Lane<'a> {
     name: &'static str,
     corner: &'static str,
     fate: &'a Fate,
-    /// The way there is 100, and the way back another 100.
-    percent: u16,
+    /// From 0 to `ROUND_TRIP`.
+    progress: u16,
 }
 
 impl Lane<'_> {
     /// Draws the lane between two columns.
-    fn draw(&self, (from, to): (u16, u16), y: u16, canvas: &mut Canvas<'_>) {
-        let Lane { name, fate, percent, .. } = *self;
-        let place = |percent: u16| from + (u32::from(to - from) * u32::from(percent) / 100) as u16;
-        let head = place(percent.min(100));
+    fn draw(&self, from: u16, to: u16, y: u16, canvas: &mut Canvas<'_>) {
+        let Lane { name, corner, fate, progress } = *self;
+        let column_at =
+            |percent: u16| from + (u32::from(to - from) * u32::from(percent) / 100) as u16;
+
+        // The line, as far as the request has got, with its name if that fits.
+        let head = column_at(progress.min(ONE_WAY));
         for x in from..head {
-            canvas.put(x, y, if x == from { self.corner } else { "─" }, StyleRole::Text);
+            canvas.put(x, y, if x == from { corner } else { "─" }, StyleRole::Text);
         }
-        let mut free = from + 2;
-        if free + name.len() as u16 + 2 < head {
-            free = canvas.put(free, y, &format!(" {name} "), StyleRole::Muted);
+        let mut first_free = from + 2;
+        if first_free + name.len() as u16 + 2 < head {
+            first_free = canvas.put(first_free, y, &format!(" {name} "), StyleRole::Muted);
         }
-        if percent < 100 {
+        if progress < ONE_WAY {
             canvas.put(head, y, "●", StyleRole::Accent);
             return;
         }
-        let (ink, mark) =
-            if fate.succeeds { (StyleRole::Contained, "✓") } else { (StyleRole::Failure, "╳") };
-        let (text, wide) = (format!(" {} ", fate.says), fate.says.width() as u16 + 2);
-        let is_after = to + wide <= canvas.area.right() || free + wide > to;
-        canvas.put(if is_after { to + 1 } else { to - wide }, y, &text, ink);
-        canvas.put(to, y, mark, ink);
-        let back = place(200 - percent);
-        if fate.succeeds && (free..to).contains(&back) && (is_after || back + wide < to) {
-            canvas.put(back, y, "●", ink);
+
+        // The outcome goes right of the mark, unless it fits only on the left.
+        let style = if fate.succeeds { StyleRole::Contained } else { StyleRole::Failure };
+        let text_width = fate.says.width() as u16 + 2;
+        let is_text_on_left =
+            to + text_width > canvas.area.right() && first_free + text_width <= to;
+        let text_x = if is_text_on_left { to - text_width } else { to + 1 };
+        canvas.put(text_x, y, &format!(" {} ", fate.says), style);
+        canvas.put(to, y, if fate.succeeds { "✓" } else { "╳" }, style);
+
+        // The response travels back, and is hidden while it would cover a text.
+        let response_x = column_at(ROUND_TRIP - progress);
+        let line_end = if is_text_on_left { text_x } else { to };
+        if fate.succeeds && (first_free..line_end).contains(&response_x) {
+            canvas.put(response_x, y, "●", style);
         }
     }
 }
 
 impl<'a> Map<'a> {
-    pub const fn of(day: &'a IncidentRun) -> Map<'a> {
-        let focus = (&[] as &[String], StyleRole::Accent);
-        Map { day, labels: &[], focus, subjects: None, trip_us: None, only_lookup: false }
+    pub const fn of(run: &'a IncidentRun) -> Map<'a> {
+        Map {
+            run,
+            labels: &[],
+            highlight: Highlight::NONE,
+            subjects: None,
+            trip_us: None,
+            only_lookup: false,
+        }
     }
 
     fn diagram(&self, theme: &'a Theme, width: u16) -> SystemDiagram<'a> {
-        let mut diagram = SystemDiagram::of(self.day, self.labels, (&[], false), theme, width);
-        diagram.focus = self.focus;
+        let mut diagram = SystemDiagram::of_labels(self.run, self.labels, theme, width);
+        diagram.highlight = self.highlight;
         diagram
     }
 
     fn lane_rows(&self) -> u16 {
-        let incident = self.day.incident;
+        let incident = self.run.incident;
         u16::from(!incident.lookup.is_empty()) + u16::from(!incident.request.is_empty())
     }
 
@@ -89,48 +108,82 @@ impl<'a> Map<'a> {
 
     /// Lists the lookup, and the request unless that has yet to be sent.
     fn lanes(&self, diagram: &SystemDiagram<'_>) -> Vec<Lane<'a>> {
-        let (day, incident) = (self.day, self.day.incident);
-        let fate = |fates: &'a [Fate]| {
-            let fate = fates.iter().find(|it| day.holds_now(&it.when))?;
-            (!fate.says.is_empty() && diagram.middle_of(&fate.ends_at).is_some()).then_some(fate)
-        };
-        let percent = |start: u64, end: u64| match self.trip_us {
-            Some(now) => Some((now.checked_sub(start)? * 200 / (end - start)).min(200) as u16),
-            None => Some(200),
-        };
-        // A part of the map has no lookup unless it has every place at which one can end.
-        let is_left_out = |it: &Element| {
-            matches!(it, Element::Place { .. }) && diagram.middle_of(it.label()).is_none()
-        };
-        let mut ends = incident
+        let lookup = self.lookup_fate(diagram);
+        let request = self.request_lane(lookup, diagram);
+
+        let mut lanes = Vec::new();
+        if let Some(fate) = lookup
+            && let Some(progress) = self.progress(0, LOOKUP_US)
+        {
+            let corner = if request.is_some() { "├" } else { "╰" };
+            lanes.push(Lane { name: "lookup", corner, fate, progress });
+        }
+        if let Some(lane) = request {
+            lanes.push(lane);
+        }
+        lanes
+    }
+
+    /// A part of the map has no lookup unless it has every place at which one can end.
+    fn lookup_fate(&self, diagram: &SystemDiagram<'_>) -> Option<&'a Fate> {
+        let incident = self.run.incident;
+        let fate = self.current_fate(&incident.lookup, diagram)?;
+        let has_every_end = incident
             .map
             .iter()
-            .filter(|it| incident.lookup.iter().any(|fate| fate.ends_at == it.label()));
-        let lookup = fate(&incident.lookup).filter(|_| !ends.any(is_left_out));
-        let is_sent = !self.only_lookup && lookup.is_none_or(|it| it.succeeds);
-        let (name, start) =
-            if lookup.is_some() { ("request", LOOKUP_US) } else { ("one request", 0) };
-        let request = fate(&incident.request).filter(|_| is_sent).zip(percent(start, TRIP_US));
-        let corner = if request.is_some() { "├" } else { "╰" };
-        let first = lookup.zip(percent(0, LOOKUP_US));
-        let first = first.map(|(fate, percent)| Lane { name: "lookup", corner, fate, percent });
-        let second = request.map(|(fate, percent)| Lane { name, corner: "╰", fate, percent });
-        first.into_iter().chain(second).collect()
+            .filter(|element| element.is_place())
+            .filter(|place| incident.lookup.iter().any(|lookup| lookup.ends_at == place.label()))
+            .all(|place| diagram.middle_of(place.label()).is_some());
+        has_every_end.then_some(fate)
+    }
+
+    /// The request is sent once its lookup, if it has one, has succeeded.
+    fn request_lane(&self, lookup: Option<&Fate>, diagram: &SystemDiagram<'_>) -> Option<Lane<'a>> {
+        if self.only_lookup || lookup.is_some_and(|fate| !fate.succeeds) {
+            return None;
+        }
+        let start_us = if lookup.is_some() { LOOKUP_US } else { 0 };
+        Some(Lane {
+            name: if lookup.is_some() { "request" } else { "one request" },
+            corner: "╰",
+            fate: self.current_fate(&self.run.incident.request, diagram)?,
+            progress: self.progress(start_us, TRIP_US)?,
+        })
+    }
+
+    /// Returns the fate that applies now, if it has a text and ends on the diagram.
+    fn current_fate(&self, fates: &'a [Fate], diagram: &SystemDiagram<'_>) -> Option<&'a Fate> {
+        let fate = fates.iter().find(|fate| self.run.holds_now(&fate.when))?;
+        let is_drawn = !fate.says.is_empty() && diagram.middle_of(&fate.ends_at).is_some();
+        is_drawn.then_some(fate)
+    }
+
+    /// Returns the progress of a lane that plays between two times of the trip, once it has begun.
+    fn progress(&self, start_us: u64, end_us: u64) -> Option<u16> {
+        let Some(now_us) = self.trip_us else { return Some(ROUND_TRIP) };
+        let elapsed_us = now_us.checked_sub(start_us)?;
+        let progress = elapsed_us * u64::from(ROUND_TRIP) / (end_us - start_us);
+        Some(progress.min(ROUND_TRIP.into()) as u16)
     }
 
     /// Draws the map at the top of `area`.
     pub fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let mut diagram = self.diagram(theme, area.width);
-        self.subjects.inspect(|it| diagram.keep_below_for(it));
-        let area = split_top(area, diagram.height() + self.lane_rows()).0;
-        diagram.draw(area, buf);
-        let area = split_top(split_top(area, diagram.top_height()).1, self.lane_rows()).0;
-        let start = diagram.elements.first().and_then(|it| diagram.middle_of(it.label()));
-        for (lane, y) in self.lanes(&diagram).iter().zip(area.y..) {
-            let Some((from, to)) = start.zip(diagram.middle_of(&lane.fate.ends_at)) else {
-                continue;
-            };
-            lane.draw((area.x + from, area.x + to), y, &mut Canvas { buf, theme, area });
+        if let Some(subjects) = self.subjects {
+            diagram.keep_below_for(subjects);
+        }
+        let (map_area, _) = split_top(area, diagram.height() + self.lane_rows());
+        diagram.draw(map_area, buf);
+
+        // Every lane starts beneath the first element.
+        let Some(first) = diagram.elements.first() else { return };
+        let Some(from) = diagram.middle_of(first.label()) else { return };
+        let (lane_area, _) = split_top(skip_rows(map_area, diagram.top_height()), self.lane_rows());
+        let mut canvas = Canvas { buf, theme, area: lane_area };
+        for (lane, y) in self.lanes(&diagram).iter().zip(lane_area.y..) {
+            if let Some(to) = diagram.middle_of(&lane.fate.ends_at) {
+                lane.draw(lane_area.x + from, lane_area.x + to, y, &mut canvas);
+            }
         }
     }
 }

@@ -5,24 +5,26 @@ use std::collections::BTreeSet;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
+use super::banner::{self, Banner};
 #[cfg(feature = "terminal")]
 use super::map::Map;
+use super::system_diagram::SystemDiagram;
 use super::user_faults::{self, UserFault};
-use super::{banner, chart, failure_cascade, story_page, system_diagram, text_pages};
+use super::{chart, failure_cascade, story_page, text_pages};
 use crate::incidents::{Incident, IncidentRun, Tone};
+use crate::lab::Session;
 use crate::lessons::tutor::incident_steps::Visibility;
-use crate::tui::input::command::{PAGES, UP_DOWN};
-use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::spans::draw_rows;
-
 use crate::tui::input::action::Action;
+use crate::tui::input::command::{PAGES, UP_DOWN};
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::overview::Controls;
 use crate::tui::overview::talk_slides::Page as TalkPage;
 use crate::tui::overview::talk_slides::caption::ROWS_MAX as CARD_ROWS;
+use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::scroll;
+use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
@@ -30,6 +32,10 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 pub(in crate::tui) const ROWS_MIN: u16 = 8;
 /// Maximum height of the chart when it shares the page with the list of the incident's events.
 const CHART_ROWS_MAX: u16 = 18;
+/// The rows that the banner leaves free for the caption of the selected event.
+const CAPTION_ROWS: u16 = 5;
+/// The sections of a page have blank rows between them if this many rows are spare.
+const ROWS_FOR_GAPS: u16 = 9;
 
 /// Height of the prompt for a talk's votes, if its text wraps.
 const VOTE_PROMPT_ROWS: usize = 3;
@@ -41,9 +47,8 @@ pub(super) struct View<'a> {
     pub lab: &'a Lab,
     /// The measurements of the run on screen, up to the playback position.
     pub measurements: IncidentRun,
-    /// Set if the run on screen differs from the real incident. Holds a description of the
-    /// difference, and the real incident's measurements up to the same time.
-    pub baseline: Option<(String, IncidentRun)>,
+    /// Set if the run on screen differs from the real incident.
+    pub baseline: Option<Baseline>,
     pub user_faults: Vec<UserFault>,
     /// The samples of all steps, including those to come. Empty until the whole run is known.
     pub stops: Vec<usize>,
@@ -51,37 +56,68 @@ pub(super) struct View<'a> {
     pub hides_status: bool,
 }
 
+/// The real incident, with which the run on screen is compared.
+pub(super) struct Baseline {
+    /// Describes how the run on screen differs.
+    change: String,
+    /// The real incident's measurements, up to the same time.
+    pub run: IncidentRun,
+}
+
+impl Baseline {
+    pub fn what_if_label(&self) -> String {
+        format!("WHAT IF: {}", self.change)
+    }
+}
+
+/// Describes how the run on screen differs from the real incident, if it does.
+fn describe_change(player: &IncidentPlayer, session: &Session) -> Option<String> {
+    let shows_user_commands = player.compared_what_ifs.is_empty() && !session.commands().is_empty();
+    if !shows_user_commands {
+        return player.settings();
+    }
+    match player.settings() {
+        Some(repairs) if player.repairs.is_some() => Some(format!("your changes, {repairs}")),
+        _ => Some("your changes".to_owned()),
+    }
+}
+
+/// Returns the samples at which the steps of a run occur.
+pub(super) fn step_samples(run: &IncidentRun) -> BTreeSet<usize> {
+    run.timeline().into_iter().map(|(_, at)| at).collect()
+}
+
 impl<'a> View<'a> {
     pub fn of(player: &'a IncidentPlayer, lab: &'a Lab) -> View<'a> {
-        let (incident, session) = (player.incident, lab.session());
-        let known = player.known(session);
-        let now = lab.shown_sample().min(known.current_sample());
-        let has_commands = player.compared_what_ifs.is_empty() && !session.commands().is_empty();
-        let change = match player.settings() {
-            Some(repair) if has_commands && player.repairs.is_some() => {
-                Some(format!("your changes, {repair}"))
+        let incident = player.incident;
+        let known_run = player.known(lab.session());
+        let now = lab.shown_sample().min(known_run.current_sample());
+
+        let mut stops = BTreeSet::new();
+        if known_run.is_over() {
+            stops.extend(step_samples(&known_run));
+        }
+        let mut baseline = None;
+        if let Some(change) = describe_change(player, lab.session()) {
+            let actual_run = incident.actual_run();
+            if actual_run.is_over() {
+                stops.extend(step_samples(&actual_run));
             }
-            _ if has_commands => Some("your changes".to_owned()),
-            settings => settings,
-        };
-        let baseline = change.map(|change| (change, incident.actual_run()));
-        let whole = baseline.iter().map(|it| &it.1).chain([&known]).filter(|it| it.is_over());
-        let stops: BTreeSet<usize> = whole.flat_map(IncidentRun::timeline).map(|it| it.1).collect();
-        let stops = stops.into_iter().collect();
-        let baseline = baseline.map(|(change, run)| (change, run.until(now)));
+            baseline = Some(Baseline { change, run: actual_run.until(now) });
+        }
+
         let user_faults =
             if player.compared_what_ifs.is_empty() { user_faults::list(lab) } else { Vec::new() };
         let is_story = lab.user_controls_time() && user_faults.is_empty();
-        let told = if is_story { player.playhead.told } else { usize::MAX };
-        let measurements = known.told_up_to(told).until(now);
+        let steps_told = if is_story { player.playhead.told } else { usize::MAX };
         View {
             incident,
             player,
             lab,
-            measurements,
+            measurements: known_run.told_up_to(steps_told).until(now),
             baseline,
             user_faults,
-            stops,
+            stops: stops.into_iter().collect(),
             hides_status: false,
         }
     }
@@ -90,7 +126,7 @@ impl<'a> View<'a> {
     /// about an event hides it or its labels, so as not to give the answer away.
     pub fn visibility(&self, step: usize) -> Visibility {
         let id = &self.incident.step(step).id;
-        self.lab.exercise().map_or(Visibility::Shown, |lesson| lesson.visibility(id))
+        self.lab.exercise().map_or(Visibility::Shown, |exercise| exercise.visibility(id))
     }
 
     /// Lists the incident's visible events in chronological order. Each is a pair of the event's
@@ -104,13 +140,19 @@ impl<'a> View<'a> {
         steps
     }
 
+    /// Lists the indices of the visible events, in chronological order.
+    pub fn visible_steps(&self) -> Vec<usize> {
+        self.visible_events().into_iter().map(|(step, _)| step).collect()
+    }
+
     /// Returns the index of the incident event to highlight: the one that a lesson is asking about,
     /// or else the one that the user selected, or else the latest.
     pub fn selected(&self) -> Option<usize> {
-        let mut steps = self.visible_events().into_iter().map(|(step, _)| step);
-        let asked = steps.clone().find(|step| self.visibility(*step) == Visibility::Unlabelled);
-        let chosen = steps.clone().find(|step| Some(*step) == self.player.selected);
-        asked.or(chosen).or(steps.next_back())
+        let steps = self.visible_steps();
+        let asked_about =
+            steps.iter().find(|&&step| self.visibility(step) == Visibility::Unlabelled);
+        let user_choice = steps.iter().find(|&&step| Some(step) == self.player.selected);
+        asked_about.or(user_choice).or(steps.last()).copied()
     }
 }
 
@@ -128,23 +170,32 @@ pub(super) const fn tone_style(tone: Tone) -> StyleRole {
 /// Returns whether a run is shown in the incident view. It is not while a lesson step shows runs
 /// side by side.
 pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
-    let compares = lab.exercise().is_some_and(|lesson| lesson.beside().is_some());
-    let fits = |player: &IncidentPlayer| player.incident.can_measure(lab.session().scenario());
-    !compares && lab.incident.shown().is_some_and(fits)
+    shown_player(lab).is_some()
+}
+
+/// Returns the state of the incident view, if the run is shown in that view.
+pub(super) fn shown_player(lab: &Lab) -> Option<&IncidentPlayer> {
+    let is_side_by_side = lab.exercise().is_some_and(|exercise| exercise.beside().is_some());
+    if is_side_by_side {
+        return None;
+    }
+    lab.incident.shown().filter(|player| player.incident.can_measure(lab.session().scenario()))
 }
 
 /// Returns the incident's current status headline, or `None` if the run is not shown in the
 /// incident view.
 pub(in crate::tui) fn headline(lab: &Lab) -> Option<String> {
-    let day = View::of(lab.incident.shown().filter(|_| is_shown(lab))?, lab).measurements;
-    Some(day.fill_template(&day.case(&day.incident.headlines)?.says))
+    let player = shown_player(lab)?;
+    let run = View::of(player, lab).measurements;
+    let headline = run.case(&run.incident.headlines)?;
+    Some(run.fill_template(&headline.says))
 }
 
 /// Draws a run in the incident view as a still picture, without key hints.
 #[cfg(feature = "terminal")]
 pub(crate) fn draw_still(
     incident: &'static Incident,
-    session: crate::lab::Session,
+    session: Session,
     theme: &Theme,
     buf: &mut Buffer,
 ) {
@@ -161,9 +212,9 @@ pub(crate) fn draw_still(
 #[cfg(feature = "terminal")]
 pub(crate) fn draw_system_diagram(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
     let Some(player) = lab.incident.shown() else { return };
-    let trip = player.trip_us.filter(|_| lab.user_controls_time());
-    let day = View::of(player, lab).measurements;
-    Map { trip_us: trip, ..Map::of(&day) }.draw(theme, buf.area, buf);
+    let trip_us = if lab.user_controls_time() { player.trip_us } else { None };
+    let run = View::of(player, lab).measurements;
+    Map { trip_us, ..Map::of(&run) }.draw(theme, buf.area, buf);
 }
 
 /// Draws the incident view. Returns `false` without drawing if the run has no incident or a talk
@@ -176,45 +227,72 @@ pub(in crate::tui) fn draw(
     buf: &mut Buffer,
 ) -> bool {
     let talk_page = controls.card.as_ref().and_then(|card| card.page.as_ref());
-    let has_own_page = talk_page.is_some_and(|page| *page != TalkPage::Asks);
-    let Some(player) = lab.incident.shown().filter(|_| !has_own_page) else { return false };
+    if talk_page.is_some_and(|page| *page != TalkPage::Asks) {
+        return false;
+    }
+    let Some(player) = lab.incident.shown() else { return false };
     let view = View { hides_status: talk_page.is_some() && !lab.running, ..View::of(player, lab) };
+
     let area = area.inner(Margin::new(1, 0));
-    let (header, rest) = split_top(area, 1);
+    let (header, below_header) = split_top(area, 1);
     banner::draw_header(&view, &controls.time, theme, header, buf);
-    let mut footer = footer(&view, controls, theme, area.width);
-    let text = text_pages::rows(&view, theme, area.width);
-    let card = controls.card.iter().flat_map(|card| card.rows(usize::from(area.width)));
-    let card = card.filter(|_| text.is_empty()).map(|pieces| {
-        pieces.into_iter().fold(Row::new(theme), |row, (style, text)| row.say(style, text))
-    });
-    let keys = footer.len() as u16;
-    // The prompt for the votes covers the keys and the rows above them.
-    let clearance = vec![Row::new(theme); if view.hides_status { VOTE_PROMPT_ROWS - 1 } else { 0 }];
-    footer.splice(0..0, card.chain(clearance));
-    let (body, bottom) = split_bottom(rest, footer.len() as u16);
-    draw_rows(&footer, bottom, buf);
-    if text.is_empty() && story_page::is_shown(&view, rest) {
-        story_page::draw(&view, theme, rest.height.saturating_sub(keys.min(1)), body, buf);
-    } else if text.is_empty() {
+
+    let text_page = text_pages::rows(&view, theme, area.width);
+    let footer = footer(&view, controls, theme, area.width);
+    let key_rows = u16::from(!footer.is_empty());
+    let mut bottom_rows =
+        if text_page.is_empty() { talk_caption(controls, theme, area.width) } else { Vec::new() };
+    if view.hides_status {
+        // The prompt for the votes covers the keys and the rows above them.
+        bottom_rows.extend(vec![Row::new(theme); VOTE_PROMPT_ROWS - 1]);
+    }
+    bottom_rows.extend(footer);
+    let (body, bottom) = split_bottom(below_header, bottom_rows.len() as u16);
+    draw_rows(&bottom_rows, bottom, buf);
+
+    if !text_page.is_empty() {
+        draw_text_page(&text_page, player, controls, body, &mut Canvas { buf, theme, area });
+    } else if story_page::is_shown(&view, below_header) {
+        story_page::draw(&view, theme, below_header.height.saturating_sub(key_rows), body, buf);
+    } else {
         // Size the banner as if the bottom of the screen always took `reserved` rows. The banner
         // then keeps its size when a talk's caption or a notice changes length.
-        let reserved = if lab.is_in_talk() { CARD_ROWS as u16 + 1 } else { keys.min(1) };
-        Layout { view: &view, theme }.draw(rest.height.saturating_sub(reserved), body, buf);
-    } else {
-        let wanted = if player.page == Page::WhatIfs {
-            text_pages::menu_scroll(player, body)
-        } else {
-            player.scroll
-        };
-        let keys = controls.keymap.in_lab().hint(if player.page == Page::Explanation {
-            &PAGES
-        } else {
-            &UP_DOWN
-        });
-        scroll::draw(&text, (wanted, &keys), body, &mut Canvas { buf, theme, area });
+        let reserved = if lab.is_in_talk() { CARD_ROWS as u16 + 1 } else { key_rows };
+        let steady_height = below_header.height.saturating_sub(reserved);
+        Layout { view: &view, theme, width: body.width }.draw(steady_height, body, buf);
     }
     true
+}
+
+/// Draws the part of a text page to which the user has scrolled.
+fn draw_text_page(
+    rows: &[Row<'_>],
+    player: &IncidentPlayer,
+    controls: &Controls<'_>,
+    area: Rect,
+    canvas: &mut Canvas<'_>,
+) {
+    let first_row = match player.page {
+        Page::WhatIfs => text_pages::menu_scroll(player, area),
+        _ => player.scroll,
+    };
+    let scroll_commands = if player.page == Page::Explanation { &PAGES } else { &UP_DOWN };
+    let scroll_keys = controls.keymap.in_lab().hint(scroll_commands);
+    scroll::draw(rows, (first_row, &scroll_keys), area, canvas);
+}
+
+/// Lays out the caption of a talk's current slide, if there is one.
+fn talk_caption<'a>(controls: &Controls<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
+    let Some(card) = &controls.card else { return Vec::new() };
+    let mut rows = Vec::new();
+    for spans in card.rows(usize::from(width)) {
+        let mut row = Row::new(theme);
+        for (style, text) in spans {
+            row.add(style, text);
+        }
+        rows.push(row);
+    }
+    rows
 }
 
 /// Lays out the footer: the status message, if there is one, and as many key hints as fit.
@@ -224,32 +302,42 @@ fn footer<'a>(
     theme: &'a Theme,
     width: u16,
 ) -> Vec<Row<'a>> {
-    let waiting = view.player.pending_seek.is_some().then_some("Simulating…");
-    let offer = closing_offer(view, controls);
-    let said = controls.said.as_deref().filter(|message| !message.is_empty());
-    let message = said.or(waiting).or(offer.as_deref());
-    let lines = |text| Row::new(theme).hanging(StyleRole::Accent, text, width.into());
-    let (mut rows, keys) = (message.map_or(Vec::new(), lines), controls.key_row(theme, width));
-    rows.extend((!keys.is_empty()).then_some(keys));
+    let message = match &controls.said {
+        Some(notice) if !notice.is_empty() => Some(notice.clone()),
+        _ if view.player.pending_seek.is_some() => Some("Simulating…".to_owned()),
+        _ => closing_offer(view, controls),
+    };
+    let mut rows = match message {
+        Some(text) => Row::new(theme).hanging(StyleRole::Accent, &text, width.into()),
+        None => Vec::new(),
+    };
+
+    let keys = controls.key_row(theme, width);
+    if !keys.is_empty() {
+        rows.push(keys);
+    }
     rows
 }
 
 /// Says what there is to do on the last page of a story that the user plays.
 fn closing_offer(view: &View<'_>, controls: &Controls<'_>) -> Option<String> {
-    let key = controls.keymap.key(Action::Compare);
-    let other = controls.keymap.key(Action::Observe);
-    let is_end = view.player.page == Page::Summary && view.lab.user_controls_time();
-    if !is_end || view.incident.what_ifs.is_empty() || controls.keys.is_empty() || key.is_empty() {
+    let what_if_key = controls.keymap.key(Action::Compare);
+    let account_key = controls.keymap.key(Action::Observe);
+    let is_last_page = view.player.page == Page::Summary && view.lab.user_controls_time();
+    let has_keys = !controls.keys.is_empty() && !what_if_key.is_empty();
+    if !is_last_page || !has_keys || view.incident.what_ifs.is_empty() {
         return None;
     }
-    Some(match view.baseline {
-        None if view.incident.retold_by.is_some() && !other.is_empty() => {
-            format!(
-                "Next: {other} compares these classes with another account, and {key} tries what-ifs."
-            )
-        }
-        None => format!("What would have helped? Press {key} for the what-ifs."),
-        Some(_) => format!("What else would have helped? Press {key} for another what-if."),
+
+    Some(if view.baseline.is_some() {
+        format!("What else would have helped? Press {what_if_key} for another what-if.")
+    } else if view.incident.retold_by.is_some() && !account_key.is_empty() {
+        format!(
+            "Next: {account_key} compares these classes with another account, and {what_if_key} \
+             tries what-ifs."
+        )
+    } else {
+        format!("What would have helped? Press {what_if_key} for the what-ifs.")
     })
 }
 
@@ -261,94 +349,147 @@ pub(super) fn section_heading<'a>(
     theme: &'a Theme,
     width: u16,
 ) -> Row<'a> {
-    let row = Row::new(theme).say(StyleRole::Title, format!("{title} "));
+    let mut row = Row::new(theme).say(StyleRole::Title, format!("{title} "));
     let room = usize::from(width).saturating_sub(row.width());
-    let notes = notes.iter().map(|note| Row::new(theme).say(StyleRole::Muted, format!(" {note}")));
-    let note = notes.into_iter().find(|note| note.width() + 2 <= room);
-    let mut row =
-        row.say(StyleRole::Border, "─".repeat(room - note.as_ref().map_or(0, Row::width)));
-    note.into_iter().for_each(|note| row.join(note));
+    let note = notes
+        .iter()
+        .map(|note| Row::new(theme).say(StyleRole::Muted, format!(" {note}")))
+        .find(|note| note.width() + 2 <= room)
+        .unwrap_or_else(|| Row::new(theme));
+    row.add(StyleRole::Border, "─".repeat(room - note.width()));
+    row.join(note);
     row
+}
+
+/// Returns an area without its first `rows` rows.
+pub(super) fn skip_rows(area: Rect, rows: u16) -> Rect {
+    let (_, below) = split_top(area, rows);
+    below
+}
+
+/// Removes the first `rows` rows from an area, and returns them.
+pub(super) fn take_rows(area: &mut Rect, rows: u16) -> Rect {
+    let (top, below) = split_top(*area, rows);
+    *area = below;
+    top
 }
 
 /// Lays out the pages of the incident view that have the system diagram at the top.
 struct Layout<'a> {
     view: &'a View<'a>,
     theme: &'a Theme,
+    width: u16,
+}
+
+/// The text of such a page.
+#[derive(Default)]
+struct PageText<'a> {
+    above_chart: Vec<Row<'a>>,
+    below_chart: Vec<Row<'a>>,
+}
+
+impl<'a> PageText<'a> {
+    const fn above_chart(rows: Vec<Row<'a>>) -> PageText<'a> {
+        PageText { above_chart: rows, below_chart: Vec::new() }
+    }
 }
 
 impl<'a> Layout<'a> {
-    /// Draws the page. The banner is sized from `steady`, the height that is available when no
-    /// temporary message is shown, so that the banner does not shrink when one appears.
-    fn draw(&self, steady: u16, area: Rect, buf: &mut Buffer) {
-        let (view, theme, width) = (self.view, self.theme, area.width);
-        let map = system_diagram::SystemDiagram::new(
-            &view.measurements,
-            (&view.user_faults, view.hides_status),
-            theme,
-            width,
-        );
+    /// Draws the page. The banner is sized from `steady_height`, the height that is available when
+    /// no temporary message is shown, so that the banner does not shrink when one appears.
+    fn draw(&self, steady_height: u16, area: Rect, buf: &mut Buffer) {
+        let Layout { view, theme, width } = *self;
+        let diagram = SystemDiagram::of_view(view, theme, width);
         let steps = view.incident.cascade.iter().filter(|step| !step.only_in_what_ifs).count();
-        let captions = if view.lab.is_in_talk() { 0 } else { 5 };
-        let spare = steady.saturating_sub(map.height() + steps as u16 + 2 + captions);
-        let (banner, gap) = (banner::Banner::new(view, theme, width, spare), u16::from(spare >= 9));
-        let (top, rest) = split_top(area, banner.height());
-        banner.draw(top, buf);
+        let caption_rows = if view.lab.is_in_talk() { 0 } else { CAPTION_ROWS };
+        let spare =
+            steady_height.saturating_sub(diagram.height() + steps as u16 + 2 + caption_rows);
+        let gap = u16::from(spare >= ROWS_FOR_GAPS);
+
+        let mut free = area;
+        let banner = Banner::new(view, theme, width, spare);
+        banner.draw(take_rows(&mut free, banner.height()), buf);
+
         // Leave out the system diagram unless at least three rows remain below it, because the list
         // of the incident's events matters more.
-        let has_map = rest.height >= map.height() + 3;
-        let (top, rest) = split_top(split_top(rest, gap).1, if has_map { map.height() } else { 0 });
-        map.draw(top, buf);
-        let (above, below) = self.texts(rest.height, gap, width);
-        let (top, rest) = split_top(rest, above.len() as u16);
-        draw_rows(&above, top, buf);
-        let room = rest.height.saturating_sub(below.len() as u16 + gap);
-        let most = if view.player.page == Page::Chart { room } else { CHART_ROWS_MAX };
-        let rest = split_top(rest, gap).1;
-        let height = if view.hides_status { 0 } else { room.min(most) };
-        let used = chart::draw(&view.curves(), theme, split_top(rest, height).0, buf);
-        draw_rows(&below, split_top(rest, used).1, buf);
+        let diagram_rows = if free.height >= diagram.height() + 3 { diagram.height() } else { 0 };
+        free = skip_rows(free, gap);
+        diagram.draw(take_rows(&mut free, diagram_rows), buf);
+
+        let text = self.text(RowBudget { theme, left: free.height.into(), gap: gap.into() });
+        free = draw_rows(&text.above_chart, free, buf);
+
+        free = skip_rows(free, gap);
+        let room = free.height.saturating_sub(text.below_chart.len() as u16);
+        let (chart_area, _) = split_top(free, self.chart_height(room));
+        let chart_rows = chart::draw(&view.curves(), theme, chart_area, buf);
+        draw_rows(&text.below_chart, skip_rows(free, chart_rows), buf);
+    }
+
+    fn chart_height(&self, room: u16) -> u16 {
+        if self.view.hides_status {
+            0
+        } else if self.view.player.page == Page::Chart {
+            room
+        } else {
+            room.min(CHART_ROWS_MAX)
+        }
     }
 
     /// Returns the text rows to draw above and below the chart. Sections are added in order of
-    /// importance while they fit in `height`.
-    fn texts(&self, height: u16, gap: u16, width: u16) -> (Vec<Row<'a>>, Vec<Row<'a>>) {
-        let (view, theme, page) = (self.view, self.theme, self.view.player.page);
-        let mut budget = RowBudget { theme, left: height.into(), gap: gap.into() };
-        let chart = vec![Row::new(theme); usize::from(chart::min_height(&view.curves()))];
-        let cascade = |room| failure_cascade::rows(view, theme, width, room);
-        let figures = || text_pages::metrics_table(view, theme, width);
-        if page == Page::Chart {
-            return (Vec::new(), Vec::new());
+    /// importance while they fit in the budget.
+    fn text(&self, mut budget: RowBudget<'a>) -> PageText<'a> {
+        let Layout { view, theme, width } = *self;
+        if view.player.page == Page::Chart {
+            return PageText::default();
         }
         if view.hides_status {
-            return (budget.take(cascade(budget.room())), Vec::new());
+            return PageText::above_chart(budget.take(self.cascade(budget.room())));
         }
-        if page == Page::Summary {
-            let result = text_pages::what_if_result(view, theme, width);
-            return ([result, figures()].map(|rows| budget.take(rows)).concat(), Vec::new());
-        }
-        if view.baseline.is_some() && view.player.selected.is_none() && view.user_faults.is_empty()
-        {
-            // The cascade's heading always fits, so that it can say what is left out.
-            let heading = budget.take(cascade(1)).len();
+        if view.player.page == Page::Summary {
             let result = budget.take(text_pages::what_if_result(view, theme, width));
-            budget.take(chart);
-            let figures = budget.take(figures());
-            budget.left += heading;
-            return ([result, figures].concat(), budget.take(cascade(budget.room())));
+            let figures = budget.take(text_pages::metrics_table(view, theme, width));
+            return PageText::above_chart([result, figures].concat());
         }
+
+        let is_about_what_if = view.baseline.is_some()
+            && view.player.selected.is_none()
+            && view.user_faults.is_empty();
+        if is_about_what_if { self.what_if_text(budget) } else { self.cascade_text(budget) }
+    }
+
+    /// Lays out a what-if's result and figures above the chart, and its cascade below.
+    fn what_if_text(&self, mut budget: RowBudget<'a>) -> PageText<'a> {
+        let Layout { view, theme, width } = *self;
+        // The cascade's heading always fits, so that it can say what is left out.
+        let heading_rows = budget.take(self.cascade(1)).len();
+        let result = budget.take(text_pages::what_if_result(view, theme, width));
+        budget.reserve(chart::min_height(&view.curves()).into());
+        let figures = budget.take(text_pages::metrics_table(view, theme, width));
+
+        budget.left += heading_rows;
+        let cascade = budget.take(self.cascade(budget.room()));
+        PageText { above_chart: [result, figures].concat(), below_chart: cascade }
+    }
+
+    /// Lays out the cascade and the caption of its selected step. The chart gets what is left.
+    fn cascade_text(&self, mut budget: RowBudget<'a>) -> PageText<'a> {
+        let Layout { view, theme, width } = *self;
         let has_caption = view.lab.user_controls_time() && budget.room() > usize::from(ROWS_MIN);
         let caption =
-            if has_caption { failure_cascade::caption(view, theme, width) } else { vec![] };
+            if has_caption { failure_cascade::caption(view, theme, width) } else { Vec::new() };
+
         // The closing cascade matters more than the caption of its last step.
         let is_closing = view.measurements.is_over() && view.player.selected.is_none();
         let reserved =
             if is_closing || caption.is_empty() { 0 } else { caption.len() + budget.gap };
-        let steps = budget.take(cascade(budget.room().saturating_sub(reserved)));
+        let cascade = budget.take(self.cascade(budget.room().saturating_sub(reserved)));
         let caption = budget.take(caption);
-        budget.take(chart);
-        ([steps, caption].concat(), Vec::new())
+        PageText::above_chart([cascade, caption].concat())
+    }
+
+    fn cascade(&self, room: usize) -> Vec<Row<'a>> {
+        failure_cascade::rows(self.view, self.theme, self.width, room)
     }
 }
 
@@ -364,12 +505,19 @@ impl<'a> RowBudget<'a> {
         self.left.saturating_sub(self.gap)
     }
 
+    /// Sets rows aside for a section that is not text, if it fits.
+    const fn reserve(&mut self, rows: usize) {
+        if rows <= self.room() {
+            self.left -= rows + self.gap;
+        }
+    }
+
     /// Returns the section with its gap, or nothing if it does not fit.
     fn take(&mut self, rows: Vec<Row<'a>>) -> Vec<Row<'a>> {
         if rows.is_empty() || rows.len() > self.room() {
             return Vec::new();
         }
-        self.left -= rows.len() + self.gap;
+        self.reserve(rows.len());
         [vec![Row::new(self.theme); self.gap], rows].concat()
     }
 }

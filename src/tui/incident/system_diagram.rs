@@ -10,11 +10,11 @@ use ratatui::text::Line;
 use ratatui::widgets::{Block, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use super::screen_layout::tone_style;
+use super::screen_layout::{View, tone_style};
 use super::user_faults::UserFault;
 use crate::incidents::{Case, Element, IncidentRun, Tone};
 use crate::tui::widgets::cells;
-use crate::tui::widgets::paragraphs::split_top;
+use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::spans::draw_rows;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
@@ -26,216 +26,292 @@ const BOX_ROWS: u16 = 6;
 /// screen.
 const STRETCH_MAX: u16 = 16;
 
+/// The labels of the map to highlight, and their colour.
+#[derive(Clone, Copy)]
+pub(in crate::tui) struct Highlight<'a> {
+    pub labels: &'a [String],
+    pub style: StyleRole,
+}
+
+impl Highlight<'_> {
+    pub const NONE: Self = Highlight { labels: &[], style: StyleRole::Accent };
+}
+
+/// Which of its two texts a label or a status shows.
+#[derive(Clone, Copy)]
+enum Wording {
+    Long,
+    Short,
+}
+
+impl Wording {
+    fn choose<'t>(self, long: &'t str, short: Option<&'t str>) -> &'t str {
+        match self {
+            Wording::Long => long,
+            Wording::Short => short.unwrap_or(long),
+        }
+    }
+
+    fn of_case(self, case: &Case) -> &str {
+        self.choose(&case.says, case.short.as_deref())
+    }
+}
+
 pub(super) struct SystemDiagram<'a> {
     /// The places and links that are drawn.
     pub elements: Vec<&'a Element>,
-    /// The labels to highlight, and their colour.
-    pub focus: (&'a [String], StyleRole),
+    pub highlight: Highlight<'a>,
     user_faults: &'a [UserFault],
     /// Whether a talk's question is open, whose answer the status could give away.
     hides_status: bool,
     /// A part of the map does not say what its elements are for, which may involve the others.
     is_whole: bool,
-    day: &'a IncidentRun,
+    run: &'a IncidentRun,
     theme: &'a Theme,
-    is_short: bool,
+    wording: Wording,
     /// The width of each component and link in the diagram. `None` if the screen is too narrow for
     /// boxes, in which case the diagram is drawn as a list.
     widths: Option<Vec<u16>>,
+    /// The rows beneath the boxes.
     below: Vec<Row<'a>>,
 }
 
-fn status_text(case: &Case, is_short: bool) -> &str {
-    case.short.as_deref().filter(|_| is_short).unwrap_or(&case.says)
+/// Returns the width of the longest text that a status can show.
+fn status_width(run: &IncidentRun, cases: &[Case], wording: Wording) -> usize {
+    cases.iter().map(|case| run.fill_widest(wording.of_case(case)).width()).max().unwrap_or(0)
 }
 
 /// Returns the width that a component or link in the diagram needs for the longest text it can
 /// show.
-fn width(day: &IncidentRun, element: &Element, is_short: bool) -> u16 {
-    let widest = |cases: &[Case]| {
-        cases
-            .iter()
-            .map(|case| day.fill_widest(status_text(case, is_short)).width())
-            .max()
-            .unwrap_or(0)
-    };
+fn element_width(run: &IncidentRun, element: &Element, wording: Wording) -> u16 {
     let columns = match element {
         Element::Place { label, short, lines, .. } => {
-            let label = short.as_ref().filter(|_| is_short).unwrap_or(label).width();
-            lines.iter().map(|line| widest(line) + 2).max().unwrap_or(0).max(label)
+            let label_width = wording.choose(label, short.as_deref()).width();
+            let box_width = lines.iter().map(|line| status_width(run, line, wording) + 2).max();
+            box_width.unwrap_or(0).max(label_width)
         }
-        Element::Link { label, status, .. } => label.width().max(widest(status)).max(1) + 1,
+        Element::Link { label, status, .. } => {
+            label.width().max(status_width(run, status, wording)).max(1) + 1
+        }
     };
     columns as u16
 }
 
+/// Shares the spare columns out among the elements. Returns `None` if they do not fit.
+fn stretch(mut widths: Vec<u16>, columns: u16) -> Option<Vec<u16>> {
+    let needed = widths.iter().copied().fold(0, u16::saturating_add);
+    let spare = columns.checked_sub(needed)?;
+    let count = widths.len() as u16;
+    for (index, width) in (0..).zip(&mut widths) {
+        let share = spare / count + u16::from(index < spare % count);
+        *width += share.min(STRETCH_MAX);
+    }
+    Some(widths)
+}
+
 /// Picks the elements with these labels. A plain link joins places whose own link is left out.
-fn chosen<'a>(map: &'a [Element], labels: &[String]) -> Vec<&'a Element> {
+fn select_elements<'a>(map: &'a [Element], labels: &[String]) -> Vec<&'a Element> {
     if labels.is_empty() {
         return map.iter().collect();
     }
-    let is_place = |it: &Element| matches!(it, Element::Place { .. });
-    let (mut kept, plain) = (Vec::new(), map.iter().find(|it| it.label().is_empty()));
-    for element in map.iter().filter(|it| labels.iter().any(|label| label == it.label())) {
-        let needs_link = is_place(element) && kept.last().copied().is_some_and(is_place);
-        kept.extend(plain.filter(|_| needs_link).into_iter().chain([element]));
+    let plain_link = map.iter().find(|element| element.label().is_empty());
+    let mut selected: Vec<&Element> = Vec::new();
+    for element in map.iter().filter(|element| labels.iter().any(|label| label == element.label()))
+    {
+        let follows_place = selected.last().is_some_and(|previous| previous.is_place());
+        if element.is_place()
+            && follows_place
+            && let Some(link) = plain_link
+        {
+            selected.push(link);
+        }
+        selected.push(element);
     }
-    kept
+    selected
 }
 
 impl<'a> SystemDiagram<'a> {
-    pub fn new(
-        day: &'a IncidentRun,
-        (user_faults, hides_status): (&'a [UserFault], bool),
-        theme: &'a Theme,
-        columns: u16,
-    ) -> SystemDiagram<'a> {
-        SystemDiagram::of(day, &[], (user_faults, hides_status), theme, columns)
+    /// Lays out the whole map, with the faults that the user has injected.
+    pub fn of_view(view: &'a View<'_>, theme: &'a Theme, columns: u16) -> SystemDiagram<'a> {
+        let mut diagram = SystemDiagram {
+            user_faults: &view.user_faults,
+            hides_status: view.hides_status,
+            ..SystemDiagram::boxes_only(&view.measurements, &[], theme, columns)
+        };
+        if !view.hides_status {
+            diagram.below = diagram.status_strips(columns);
+        }
+        if let Some(row) = diagram.user_fault_row() {
+            diagram.below.push(row);
+        }
+        diagram
     }
 
     /// Lays out only the places and links with these `labels`, or all if none is given.
-    pub fn of(
-        day: &'a IncidentRun,
+    pub fn of_labels(
+        run: &'a IncidentRun,
         labels: &[String],
-        (user_faults, hides_status): (&'a [UserFault], bool),
         theme: &'a Theme,
         columns: u16,
     ) -> SystemDiagram<'a> {
-        let elements = chosen(&day.incident.map, labels);
-        let lay_out = |is_short| {
-            let widths = elements.iter().map(|element| width(day, element, is_short));
-            let spare = columns.checked_sub(widths.clone().fold(0, u16::saturating_add))?;
-            let count = elements.len() as u16;
-            let share = |index| (spare / count + u16::from(index < spare % count)).min(STRETCH_MAX);
-            Some(widths.zip(0..).map(|(width, index)| width + share(index)).collect())
-        };
-        // The long texts are used only if they leave a blank beside each.
-        let padded = elements
-            .iter()
-            .map(|element| width(day, element, false) + 2)
-            .fold(0, u16::saturating_add);
-        let long = lay_out(false).filter(|_| padded <= columns);
-        let (is_short, widths) = (long.is_none(), long.or_else(|| lay_out(true)));
-        let mut map = SystemDiagram {
-            elements,
-            focus: (&[], StyleRole::Accent),
-            user_faults,
-            hides_status,
-            is_whole: labels.is_empty(),
-            day,
-            theme,
-            is_short,
-            widths,
-            below: Vec::new(),
-        };
-        let below = day.incident.below_map.iter().filter(|_| !hides_status);
-        map.below =
-            below.flat_map(|(label, items)| map.status_strip(label, items, columns)).collect();
-        let mut active = user_faults.iter().filter(|fault| !fault.is_healed);
-        if let Some(newest) = active.next_back() {
-            let others = Some(active.count()).filter(|count| *count > 0);
-            let others = others.map(|count| format!(", and {count} more")).unwrap_or_default();
-            let row = Row::new(theme).say(StyleRole::Active, "▲ YOUR FAULT   ");
-            map.below.push(row.say(StyleRole::Text, format!("{}{others}", newest.effect)));
-        }
-        map
+        let mut diagram = SystemDiagram::boxes_only(run, labels, theme, columns);
+        diagram.below = diagram.status_strips(columns);
+        diagram
     }
 
-    fn status_row(&self, cases: &[Case], is_short: bool) -> Row<'a> {
-        let row = Row::new(self.theme);
-        let Some(case) = self.day.case(cases).filter(|_| !self.hides_status) else {
-            return row;
+    fn boxes_only(
+        run: &'a IncidentRun,
+        labels: &[String],
+        theme: &'a Theme,
+        columns: u16,
+    ) -> SystemDiagram<'a> {
+        let elements = select_elements(&run.incident.map, labels);
+        let widths_for = |wording| -> Vec<u16> {
+            elements.iter().map(|element| element_width(run, element, wording)).collect()
         };
-        row.say(tone_style(case.tone), self.day.fill_template(status_text(case, is_short)))
+
+        // The long texts are used only if they leave a blank beside each.
+        let long_widths = widths_for(Wording::Long);
+        let padded_width = long_widths.iter().map(|width| width + 2).fold(0, u16::saturating_add);
+        let (wording, widths) = if padded_width <= columns {
+            (Wording::Long, long_widths)
+        } else {
+            (Wording::Short, widths_for(Wording::Short))
+        };
+
+        SystemDiagram {
+            elements,
+            highlight: Highlight::NONE,
+            user_faults: &[],
+            hides_status: false,
+            is_whole: labels.is_empty(),
+            run,
+            theme,
+            wording,
+            widths: stretch(widths, columns),
+            below: Vec::new(),
+        }
+    }
+
+    fn active_user_faults(&self) -> impl Iterator<Item = &UserFault> {
+        self.user_faults.iter().filter(|fault| !fault.is_healed)
+    }
+
+    /// Describes the user's newest active fault, and counts the others.
+    fn user_fault_row(&self) -> Option<Row<'a>> {
+        let newest = self.active_user_faults().last()?;
+        let text = match self.active_user_faults().count() - 1 {
+            0 => newest.effect.clone(),
+            others => format!("{}, and {others} more", newest.effect),
+        };
+        let label = Row::new(self.theme).say(StyleRole::Active, "▲ YOUR FAULT   ");
+        Some(label.say(StyleRole::Text, text))
+    }
+
+    fn status_row(&self, cases: &[Case], wording: Wording) -> Row<'a> {
+        let mut row = Row::new(self.theme);
+        if !self.hides_status
+            && let Some(case) = self.run.case(cases)
+        {
+            row.add(tone_style(case.tone), self.run.fill_template(wording.of_case(case)));
+        }
+        row
+    }
+
+    fn status_strips(&self, columns: u16) -> Vec<Row<'a>> {
+        let strips = self.run.incident.below_map.iter();
+        strips.flat_map(|(label, items)| self.status_strip(label, items, columns)).collect()
     }
 
     /// Lays out `label` and the status texts in `items` for display below the system diagram. They
     /// share one row if they fit, and otherwise get a row each.
     fn status_strip(&self, label: &str, items: &[Vec<Case>], columns: u16) -> Vec<Row<'a>> {
         // A strip that has nothing to report yet keeps its row, but stays blank.
-        let is_calm =
-            |item: &Vec<Case>| self.day.case(item).is_none_or(|it| it.tone == Tone::Quiet);
-        if items.iter().all(is_calm) && items.iter().flatten().any(|it| it.tone != Tone::Quiet) {
+        let is_quiet_now = items
+            .iter()
+            .all(|item| self.run.case(item).is_none_or(|case| case.tone == Tone::Quiet));
+        let is_always_quiet = items.iter().flatten().all(|case| case.tone == Tone::Quiet);
+        if is_quiet_now && !is_always_quiet {
             return vec![Row::new(self.theme)];
         }
-        let one_row = |is_short| {
+
+        for wording in [Wording::Long, Wording::Short] {
             let mut row = Row::new(self.theme).say(StyleRole::Title, label.to_owned());
             for item in items {
                 row.add(StyleRole::Text, "   ");
-                row.join(self.status_row(item, is_short));
+                row.join(self.status_row(item, wording));
             }
-            row
-        };
-        let fits = |row: &Row<'_>| row.width() <= usize::from(columns);
-        if let Some(row) = [false, true].map(one_row).into_iter().find(fits) {
-            return vec![row];
+            if row.width() <= usize::from(columns) {
+                return vec![row];
+            }
         }
-        let rows = items.iter().enumerate().map(|(index, item)| {
+
+        let mut rows = Vec::new();
+        for (index, item) in items.iter().enumerate() {
             let lead = if index == 0 { label.to_owned() } else { " ".repeat(label.width()) };
             let mut row = Row::new(self.theme).say(StyleRole::Title, lead + " ");
-            row.join(self.status_row(item, true));
-            row
-        });
-        rows.collect()
+            row.join(self.status_row(item, Wording::Short));
+            rows.push(row);
+        }
+        rows
     }
 
     /// Returns the number of rows above the status strips.
     pub fn top_height(&self) -> u16 {
-        self.height() - self.below.len() as u16
+        if self.widths.is_some() { BOX_ROWS } else { self.list().len() as u16 }
     }
 
     /// Removes the rows below the boxes, unless one of them shows a text of `wanted`.
     pub fn keep_below_for(&mut self, wanted: &[&str]) {
-        if !self.below.iter().any(|row| wanted.iter().any(|it| row.contains(it))) {
+        let is_wanted = self.below.iter().any(|row| wanted.iter().any(|text| row.contains(text)));
+        if !is_wanted {
             self.below.clear();
         }
     }
 
     /// Returns the offset of the middle of an element, unless it is left out or the diagram is a list.
     pub fn middle_of(&self, label: &str) -> Option<u16> {
-        let index = self.elements.iter().position(|it| it.label() == label)?;
+        let index = self.elements.iter().position(|element| element.label() == label)?;
         let widths = self.widths.as_ref()?;
         Some(widths[..index].iter().sum::<u16>() + widths[index] / 2)
     }
 
     pub fn height(&self) -> u16 {
-        let top = if self.widths.is_some() { BOX_ROWS } else { self.list().len() as u16 };
-        top + self.below.len() as u16
+        self.top_height() + self.below.len() as u16
     }
 
     pub fn draw(&self, area: Rect, buf: &mut Buffer) {
         if area.height < self.height() {
             return;
         }
-        let (top, below) = split_top(area, area.height - self.below.len() as u16);
-        let top = split_top(top, self.top_height()).0;
+        let (_, bottom) = split_bottom(area, self.below.len() as u16);
+        draw_rows(&self.below, bottom, buf);
 
-        draw_rows(&self.below, below, buf);
+        let (top, _) = split_top(area, self.top_height());
         let Some(widths) = &self.widths else {
             draw_rows(&self.list(), top, buf);
             return;
         };
         let mut x = top.x;
-        for (element, width) in self.elements.iter().zip(widths) {
-            let (label, body) = split_top(Rect { x, width: *width, ..top }, 1);
+        for (element, &width) in self.elements.iter().zip(widths) {
+            self.draw_element(element, Rect { x, width, ..top }, buf);
             x += width;
-            match element {
-                Element::Place { label: long, short, does, lines, services, .. } => {
-                    let text = short.as_ref().filter(|_| long.width() > usize::from(*width));
-                    self.draw_label(element, text.unwrap_or(long), label, buf);
-                    let does = Line::styled(
-                        self.purpose(does, width - 2),
-                        self.theme.ink(StyleRole::Muted),
-                    );
-                    self.draw_component(
-                        lines,
-                        self.border(services).title_bottom(does.centered()),
-                        body,
-                        buf,
-                    );
-                }
-                Element::Link { .. } => self.draw_link(element, body, buf),
+        }
+    }
+
+    fn draw_element(&self, element: &Element, area: Rect, buf: &mut Buffer) {
+        let (label_area, body) = split_top(area, 1);
+        match element {
+            Element::Place { label, short, does, lines, services, .. } => {
+                let label_fits = label.width() <= usize::from(area.width);
+                let text = if label_fits { label } else { short.as_ref().unwrap_or(label) };
+                self.draw_label(element, text, label_area, buf);
+
+                let purpose = self.purpose(does, area.width - 2);
+                let purpose = Line::styled(purpose, self.theme.ink(StyleRole::Muted)).centered();
+                self.draw_box(lines, self.border(services).title_bottom(purpose), body, buf);
             }
+            Element::Link { .. } => self.draw_link(element, body, buf),
         }
     }
 
@@ -246,108 +322,132 @@ impl<'a> SystemDiagram<'a> {
     }
 
     fn draw_label(&self, element: &Element, text: &str, area: Rect, buf: &mut Buffer) {
-        let is_focus = self.focus.0.iter().any(|it| it == element.label());
-        let ink = if is_focus { self.focus.1 } else { StyleRole::Title };
-        self.draw_centred(&Row::new(self.theme).say(ink, text.to_owned()), area, buf);
-        if is_focus {
+        let is_highlighted = self.highlight.labels.iter().any(|label| label == element.label());
+        let style = if is_highlighted { self.highlight.style } else { StyleRole::Title };
+        self.draw_centred(&Row::new(self.theme).say(style, text.to_owned()), area, buf);
+        if is_highlighted {
             let width = (text.width() as u16).min(area.width);
-            buf.set_style(
-                Rect { x: area.x + (area.width - width) / 2, width, ..area },
-                Modifier::REVERSED,
-            );
+            buf.set_style(middle_columns(area, width), Modifier::REVERSED);
         }
     }
 
     /// Returns what an element is for, if that fits, with a blank on each side if those do too.
     fn purpose(&self, text: &str, width: u16) -> String {
         let text = self.theme.tell(text);
-        let fits = |it: &String| self.is_whole && !text.is_empty() && it.width() <= width.into();
-        [format!(" {text} "), text.to_string()].into_iter().find(fits).unwrap_or_default()
+        if !self.is_whole || text.is_empty() {
+            return String::new();
+        }
+        let wordings = [format!(" {text} "), text.to_string()];
+        wordings.into_iter().find(|wording| wording.width() <= width.into()).unwrap_or_default()
     }
 
     /// Returns a box's border, with a mark if a user's fault targets its services.
     fn border(&self, services: &[String]) -> Block<'a> {
-        let active = self.user_faults.iter().filter(|fault| !fault.is_healed);
-        let is_targeted = active.flat_map(|fault| &fault.services).any(|it| services.contains(it));
-        Block::bordered().title(Line::styled(
-            if is_targeted { "▲" } else { "" },
-            self.theme.ink(StyleRole::Active),
-        ))
+        let is_targeted = self
+            .active_user_faults()
+            .flat_map(|fault| &fault.services)
+            .any(|target| services.contains(target));
+        let mark = if is_targeted { "▲" } else { "" };
+        Block::bordered().title(Line::styled(mark, self.theme.ink(StyleRole::Active)))
     }
 
-    fn draw_component(&self, lines: &[Vec<Case>], block: Block<'_>, area: Rect, buf: &mut Buffer) {
+    fn draw_box(&self, lines: &[Vec<Case>], border: Block<'_>, area: Rect, buf: &mut Buffer) {
         if self.hides_status {
             Block::bordered().border_style(self.theme.ink(StyleRole::Border)).render(area, buf);
             let unknown = Row::new(self.theme).say(StyleRole::Muted, "?");
-            return self.draw_centred(&unknown, area.inner(Margin::new(1, 2)), buf);
+            self.draw_centred(&unknown, area.inner(Margin::new(1, 2)), buf);
+            return;
         }
-        let worst = lines.iter().filter_map(|line| self.day.case(line)).map(|case| case.tone).max();
-        let border = worst.filter(|tone| *tone > Tone::Good).map_or(StyleRole::Border, tone_style);
-        block.border_style(self.theme.ink(border)).render(area, buf);
-        let rows: Vec<Row<'_>> =
-            lines.iter().map(|line| self.status_row(line, self.is_short)).collect();
-        let cases = lines.iter().flatten();
-        let widest =
-            cases.map(|case| self.day.fill_widest(status_text(case, self.is_short)).width());
-        let is_padded = widest.max().unwrap_or(0) + 3 <= usize::from(area.width);
+
+        let tones = lines.iter().filter_map(|line| self.run.case(line)).map(|case| case.tone);
+        let border_style = match tones.max() {
+            Some(worst) if worst > Tone::Good => tone_style(worst),
+            _ => StyleRole::Border,
+        };
+        border.border_style(self.theme.ink(border_style)).render(area, buf);
+
+        // Indent the lines by one column if even the longest leaves room for that.
+        let widest = lines.iter().map(|line| status_width(self.run, line, self.wording)).max();
+        let indent = u16::from(widest.unwrap_or(0) + 3 <= usize::from(area.width));
         let inner = area.inner(Margin::new(1, 1));
-        let pad = u16::from(is_padded);
-        draw_rows(&rows, Rect { x: inner.x + pad, width: inner.width - pad, ..inner }, buf);
+        let rows: Vec<Row<'_>> =
+            lines.iter().map(|line| self.status_row(line, self.wording)).collect();
+        draw_rows(&rows, Rect { x: inner.x + indent, width: inner.width - indent, ..inner }, buf);
     }
 
+    /// Draws a link's label, purpose, arrow and status, each on one row.
     fn draw_link(&self, element: &Element, area: Rect, buf: &mut Buffer) {
         let Element::Link { label, does, broken, two_way, status } = element else { return };
         let row = |offset: u16| Rect { y: area.y + offset, height: 1, ..area };
-        let is_broken = broken.as_ref().is_some_and(|broken| self.day.holds_now(broken));
-        let line = "─".repeat(usize::from(area.width) - 1);
-        // A broken link can be the fault or the error, as its status says.
-        let tone = self.day.case(status).map(|it| it.tone).filter(|it| *it > Tone::Good);
-        let ink = tone.map_or(StyleRole::Failure, tone_style);
-        let (style, line) = if is_broken {
-            (ink, "╌".repeat(usize::from(area.width)))
-        } else if two_way.as_ref().is_some_and(|when| self.day.holds_now(when)) {
-            (StyleRole::Text, line.replacen('─', "◄", 1) + "►")
+
+        if broken.as_ref().is_some_and(|when| self.run.holds_now(when)) {
+            self.draw_broken_line(status, row(2), buf);
         } else {
-            (StyleRole::Text, line + "►")
+            let mut arrow = "─".repeat(usize::from(area.width) - 1) + "►";
+            if two_way.as_ref().is_some_and(|when| self.run.holds_now(when)) {
+                arrow = arrow.replacen('─', "◄", 1);
+            }
+            Row::new(self.theme).say(StyleRole::Text, arrow).draw(row(2), buf);
+        }
+
+        let purpose = self.purpose(does, area.width);
+        if purpose.is_empty() {
+            self.draw_label(element, label, row(1), buf);
+        } else {
+            self.draw_label(element, label, row(0), buf);
+            self.draw_centred(&Row::new(self.theme).say(StyleRole::Muted, purpose), row(1), buf);
+        }
+        self.draw_centred(&self.status_row(status, self.wording), row(3), buf);
+    }
+
+    fn draw_broken_line(&self, status: &[Case], area: Rect, buf: &mut Buffer) {
+        // A broken link can be the fault or the error, as its status says.
+        let style = match self.run.case(status) {
+            Some(case) if case.tone > Tone::Good => tone_style(case.tone),
+            _ => StyleRole::Failure,
         };
-        Row::new(self.theme).say(style, line).draw(row(2), buf);
-        if is_broken {
-            let mark = if area.width >= 7 { " ╳╳╳ " } else { "╳" };
-            let width = mark.width() as u16;
-            let place = Rect { x: area.x + (area.width - width) / 2, width, ..row(2) };
-            Row::new(self.theme).say(ink, mark).draw(place, buf);
-            buf.set_style(place, Modifier::REVERSED | Modifier::BOLD);
-        }
-        let does = self.purpose(does, area.width);
-        self.draw_label(element, label, row(u16::from(does.is_empty())), buf);
-        if !does.is_empty() {
-            self.draw_centred(&Row::new(self.theme).say(StyleRole::Muted, does), row(1), buf);
-        }
-        self.draw_centred(&self.status_row(status, self.is_short), row(3), buf);
+        Row::new(self.theme).say(style, "╌".repeat(usize::from(area.width))).draw(area, buf);
+
+        let mark = if area.width >= 7 { " ╳╳╳ " } else { "╳" };
+        let mark_area = middle_columns(area, mark.width() as u16);
+        Row::new(self.theme).say(style, mark).draw(mark_area, buf);
+        buf.set_style(mark_area, Modifier::REVERSED | Modifier::BOLD);
     }
 
     /// Lists the diagram's components and links from top to bottom, for a screen too narrow to draw
     /// them as boxes.
     fn list(&self) -> Vec<Row<'a>> {
-        let row = |element: &Element| {
-            let (label, lines) = match element {
+        let mut rows = Vec::new();
+        for element in &self.elements {
+            match element {
                 Element::Place { label, short, lines, .. } => {
-                    (short.as_ref().unwrap_or(label).clone(), &lines[..lines.len().min(2)])
+                    let label = short.as_ref().unwrap_or(label).clone();
+                    rows.push(self.list_row(label, &lines[..lines.len().min(2)]));
                 }
-                Element::Link { label, .. } if label.is_empty() => return None,
+                Element::Link { label, .. } if label.is_empty() => {}
                 Element::Link { label, broken, status, .. } => {
-                    let is_broken = broken.as_ref().is_some_and(|when| self.day.holds_now(when));
+                    let is_broken = broken.as_ref().is_some_and(|when| self.run.holds_now(when));
                     let mark = if is_broken { '╳' } else { '│' };
-                    (format!("{mark} {label}"), std::slice::from_ref(status))
+                    rows.push(
+                        self.list_row(format!("{mark} {label}"), std::slice::from_ref(status)),
+                    );
                 }
-            };
-            let mut row = Row::new(self.theme).say(StyleRole::Title, label);
-            for line in lines {
-                row.add(StyleRole::Text, "  ");
-                row.join(self.status_row(line, true));
             }
-            Some(row)
-        };
-        self.elements.iter().copied().filter_map(row).collect()
+        }
+        rows
     }
+
+    fn list_row(&self, label: String, statuses: &[Vec<Case>]) -> Row<'a> {
+        let mut row = Row::new(self.theme).say(StyleRole::Title, label);
+        for status in statuses {
+            row.add(StyleRole::Text, "  ");
+            row.join(self.status_row(status, Wording::Short));
+        }
+        row
+    }
+}
+
+/// Returns the `width` columns in the middle of an area.
+const fn middle_columns(area: Rect, width: u16) -> Rect {
+    Rect { x: area.x + (area.width - width) / 2, width, ..area }
 }

@@ -7,11 +7,10 @@ use unicode_width::UnicodeWidthStr;
 use super::failure_cascade::{details, role_style};
 use super::screen_layout::{View, section_heading};
 use crate::english;
-use crate::incidents::{Class, Step};
-
+use crate::incidents::{Class, Incident, IncidentRun, Step};
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::styled_row::{Row, padded};
+use crate::tui::widgets::styled_row::{Row, clip, padded};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Maximum width of a paragraph.
@@ -20,6 +19,8 @@ const COLUMNS_MAX: u16 = 130;
 const LABEL_WIDTH: usize = 14;
 
 const MENU_INDENT: usize = 8;
+
+type StyledLine = (StyleRole, String);
 
 struct PageBuilder<'a> {
     theme: &'a Theme,
@@ -43,13 +44,28 @@ impl<'a> PageBuilder<'a> {
     /// Adds a paragraph that is indented by `indent`, with a label in the margin.
     fn hanging_paragraph(
         &mut self,
-        label: (StyleRole, &str),
+        (label_style, label): (StyleRole, &str),
         indent: usize,
         style: StyleRole,
         text: &str,
     ) {
-        let label = Row::new(self.theme).say(label.0, padded(label.1, indent));
-        self.rows.extend(label.hanging(style, text, self.width.min(COLUMNS_MAX).into()));
+        let margin = Row::new(self.theme).say(label_style, padded(label, indent));
+        self.rows.extend(margin.hanging(style, text, self.width.min(COLUMNS_MAX).into()));
+    }
+
+    /// Adds two columns of lines. The second begins at the column `split`.
+    fn side_by_side(&mut self, left: &[StyledLine], right: &[StyledLine], split: usize) {
+        for line in 0..left.len().max(right.len()) {
+            let mut row = Row::new(self.theme);
+            if let Some((style, text)) = left.get(line) {
+                row.add(*style, text.clone());
+            }
+            row.tab(split);
+            if let Some((style, text)) = right.get(line) {
+                row.add(*style, text.clone());
+            }
+            self.rows.push(row);
+        }
     }
 
     fn text(&mut self, style: StyleRole, text: &str) {
@@ -66,30 +82,34 @@ impl<'a> PageBuilder<'a> {
 /// Lays out the incident view's open page if it contains only text. Returns no rows for pages that
 /// show the system diagram.
 pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let mut sheet = PageBuilder::new(theme, width);
-    match (view.player.page, view.selected()) {
-        (Page::Explanation, Some(step)) => add_explanation(view, step, &mut sheet),
-        (Page::WhatIfs, _) => what_ifs(view, &mut sheet),
-        (Page::ExternalAccount, _) => add_external_account(view, &mut sheet),
-
-        (Page::Sources, _) => sources(view, &mut sheet),
-        _ => {}
+    let mut page = PageBuilder::new(theme, width);
+    match view.player.page {
+        Page::Explanation => {
+            if let Some(step) = view.selected() {
+                add_explanation(view, step, &mut page);
+            }
+        }
+        Page::WhatIfs => add_what_if_menu(view, &mut page),
+        Page::ExternalAccount => add_external_account(view, &mut page),
+        Page::Sources => add_sources(view, &mut page),
+        Page::Cascade | Page::Chart | Page::Summary => {}
     }
-    sheet.rows
+    page.rows
 }
 
 /// Lays out the result of the user's what-ifs or repairs, if any.
 pub(super) fn what_if_result<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let (mut sheet, chosen) = (PageBuilder::new(theme, width), &view.player.compared_what_ifs);
-    if let Some(run) = view.player.completed_reruns.get(chosen) {
-        sheet.text(StyleRole::Accent, &format!("Result: {}", run.what_if_result(chosen)));
+    let what_ifs = &view.player.compared_what_ifs;
+    let mut page = PageBuilder::new(theme, width);
+    if let Some(run) = view.player.completed_reruns.get(what_ifs) {
+        page.text(StyleRole::Accent, &format!("Result: {}", run.what_if_result(what_ifs)));
     } else if let Some(repairs) = &view.player.repairs
-        && chosen.is_empty()
+        && what_ifs.is_empty()
         && view.measurements.is_over()
     {
-        sheet.text(StyleRole::Accent, &repairs.result(&view.measurements));
+        page.text(StyleRole::Accent, &repairs.result(&view.measurements));
     }
-    sheet.rows
+    page.rows
 }
 
 fn class_and_role(step: &Step) -> String {
@@ -99,67 +119,96 @@ fn class_and_role(step: &Step) -> String {
     }
 }
 
-fn add_explanation(view: &View<'_>, index: usize, sheet: &mut PageBuilder<'_>) {
-    let (incident, day, step) = (view.incident, &view.measurements, view.incident.step(index));
-    let Some(at) = day.occurred_at(index) else { return };
-    sheet.heading("WHY", &[]);
-    sheet.text(
-        role_style(step),
-        &format!("{}  {}: {}", day.time_label(index), class_and_role(step), step.says),
-    );
-    sheet.text(StyleRole::Text, &details(view, index));
-    sheet.gap();
-    sheet.labelled("Class, role", &step.why);
-    if day.is_scripted(index) {
-        sheet.labelled("Scripted", "The scenario dictates this step. It is not a result.");
+fn add_explanation(view: &View<'_>, index: usize, page: &mut PageBuilder<'_>) {
+    let incident = view.incident;
+    let run = &view.measurements;
+    let step = incident.step(index);
+    let Some(at) = run.occurred_at(index) else { return };
+
+    page.heading("WHY", &[]);
+    let title = format!("{}  {}: {}", run.time_label(index), class_and_role(step), step.says);
+    page.text(role_style(step), &title);
+    page.text(StyleRole::Text, &details(view, index));
+    page.gap();
+
+    page.labelled("Class, role", &step.why);
+    if run.is_scripted(index) {
+        page.labelled("Scripted", "The scenario dictates this step. It is not a result.");
     }
-    let readings = day.describe_gauges(&step.when, at).join("; ");
+    let readings = run.describe_gauges(&step.when, at).join("; ");
     if !readings.is_empty() {
-        sheet.labelled("In this run", &format!("At {}, {readings}.", incident.clock.label_at(at)));
+        page.labelled("In this run", &format!("At {}, {readings}.", incident.clock.label_at(at)));
     }
-    let (mut causes, mut label) = (Vec::new(), "Caused by");
-    let mut open = vec![index];
-    while let Some(effect) = open.pop() {
-        let direct = incident.step(effect).because.iter().filter_map(|id| incident.step_index(id));
-        let new: Vec<usize> = direct.filter(|cause| !causes.contains(cause)).collect();
-        causes.extend(&new);
-        open.extend(new);
-    }
-    for (cause, _) in day.timeline().into_iter().rev().filter(|(step, _)| causes.contains(step)) {
-        let (time, cause) = (day.time_label(cause), incident.step(cause));
-        let text = cause.short.as_ref().unwrap_or(&cause.says);
-        sheet.labelled(
-            std::mem::take(&mut label),
-            &format!("{time:>6}  {text} ({})", cause.role_title()),
-        );
-    }
+    add_causes(run, index, page);
     if step.role.is_some() && !step.only_in_what_ifs && !incident.what_ifs.is_empty() {
-        sheet.labelled("Prevented by", &prevented_by(view.player, index));
+        page.labelled("Prevented by", &prevented_by(view.player, index));
     }
-    let event = step.source.as_ref().map(|by| incident.cite(by));
-    sheet.labelled("Event source", event.as_deref().unwrap_or("None. It follows from the model."));
-    let time = step
-        .time
-        .as_ref()
-        .map(|time| format!("{} gives about {}.", time.by, incident.clock.label(time.at)));
-    sheet.labelled("Time source", time.as_deref().unwrap_or("None. The time is the simulation's."));
+    add_step_sources(incident, step, page);
+
     for term in &step.terms {
-        sheet.text(
-            StyleRole::Muted,
-            &format!("{term}: {}", incident.terms.get(term).map_or("", String::as_str)),
-        );
+        let definition = incident.terms.get(term).map_or("", String::as_str);
+        page.text(StyleRole::Muted, &format!("{term}: {definition}"));
     }
+}
+
+/// Lists the causes of a step that have occurred, the latest first.
+fn add_causes(run: &IncidentRun, effect: usize, page: &mut PageBuilder<'_>) {
+    let causes = all_causes(run.incident, effect);
+    let mut label = "Caused by";
+    for (index, _) in run.timeline().into_iter().rev() {
+        if causes.contains(&index) {
+            let cause = run.incident.step(index);
+            let time = run.time_label(index);
+            page.labelled(
+                label,
+                &format!("{time:>6}  {} ({})", cause.short_text(), cause.role_title()),
+            );
+            label = "";
+        }
+    }
+}
+
+/// Returns the indices of a step's direct and indirect causes.
+fn all_causes(incident: &Incident, step: usize) -> Vec<usize> {
+    let mut causes = Vec::new();
+    let mut to_visit = vec![step];
+    while let Some(effect) = to_visit.pop() {
+        for cause in incident.step(effect).because.iter().filter_map(|id| incident.step_index(id)) {
+            if !causes.contains(&cause) {
+                causes.push(cause);
+                to_visit.push(cause);
+            }
+        }
+    }
+    causes
+}
+
+fn add_step_sources(incident: &Incident, step: &Step, page: &mut PageBuilder<'_>) {
+    let event_source = match &step.source {
+        Some(author) => incident.cite(author),
+        None => "None. It follows from the model.".to_owned(),
+    };
+    page.labelled("Event source", &event_source);
+
+    let time_source = match &step.time {
+        Some(time) => format!("{} gives about {}.", time.by, incident.clock.label(time.at)),
+        None => "None. The time is the simulation's.".to_owned(),
+    };
+    page.labelled("Time source", &time_source);
 }
 
 /// Names the alternative scenarios (what-ifs) in whose reruns the incident's event at index `step`
 /// never happens.
 fn prevented_by(player: &IncidentPlayer, step: usize) -> String {
-    let all = 0..player.incident.what_ifs.len();
-    let days: Option<Vec<_>> =
-        all.clone().map(|index| player.completed_reruns.get(&vec![index])).collect();
-    let Some(days) = days else { return "Rerunning the day with each what-if…".to_owned() };
-    let preventing = all.zip(days).filter(|(_, day)| day.occurred_at(step).is_none());
-    let titles: Vec<&str> = preventing.map(|(k, _)| player.incident.what_ifs[k].title()).collect();
+    let mut titles = Vec::new();
+    for (index, what_if) in player.incident.what_ifs.iter().enumerate() {
+        let Some(rerun) = player.completed_reruns.get(&vec![index]) else {
+            return "Rerunning the day with each what-if…".to_owned();
+        };
+        if rerun.occurred_at(step).is_none() {
+            titles.push(what_if.title());
+        }
+    }
     if titles.is_empty() {
         return "None of the what-ifs, in reruns with the same seed.".to_owned();
     }
@@ -169,221 +218,226 @@ fn prevented_by(player: &IncidentPlayer, step: usize) -> String {
 /// Returns the scroll offset that keeps the highlighted entry of the menu of alternative scenarios
 /// (what-ifs) in view.
 pub(super) fn menu_scroll(player: &IncidentPlayer, area: Rect) -> usize {
-    let room = usize::from(area.width.min(COLUMNS_MAX)).saturating_sub(MENU_INDENT);
-    let entries = player.incident.what_ifs[..=player.menu.0].iter();
-    let rows: usize = entries.map(|it| 1 + wrapped(&it.description(), room).len()).sum();
+    let (cursor, _) = player.menu;
+    let text_width = usize::from(area.width.min(COLUMNS_MAX)).saturating_sub(MENU_INDENT);
+    let entry_rows: usize = player.incident.what_ifs[..=cursor]
+        .iter()
+        .map(|what_if| 1 + wrapped(&what_if.description(), text_width).len())
+        .sum();
     // The heading, the closing note with its gap, and the scroll hint.
-    (rows + 4).saturating_sub(area.height.into())
+    let other_rows = 4;
+    (entry_rows + other_rows).saturating_sub(area.height.into())
 }
 
-fn what_ifs(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
-    let (incident, (cursor, ticked)) = (view.incident, &view.player.menu);
-    let score = incident.figures.iter().next().map(|(_, figure)| figure);
-    let real = score.map(|f| {
-        format!("{}: {} in the baseline", f.label, incident.actual_run().statistic_text(&f.is))
-    });
-    // A short screen may not show the rows that are ticked, although Enter runs them too.
-    let numbers: Vec<usize> = ticked.iter().map(|index| index + 1).collect();
-    let title = if numbers.is_empty() {
-        "WHAT IF: PREDICT, THEN RUN".to_owned()
-    } else {
-        format!("WHAT IF: {} TICKED", english::list(&numbers, "AND"))
-    };
-    sheet.heading(&title, &Vec::from_iter(real.as_deref()));
-    let column = incident.what_ifs.iter().map(|w| w.title().width()).max().unwrap_or(0) + 10;
-    for (index, what_if) in incident.what_ifs.iter().enumerate() {
+fn add_what_if_menu(view: &View<'_>, page: &mut PageBuilder<'_>) {
+    let what_ifs = &view.incident.what_ifs;
+    let (cursor, ticked) = &view.player.menu;
+    add_menu_heading(view, page);
+
+    let title_width = what_ifs.iter().map(|what_if| what_if.title().width()).max().unwrap_or(0);
+    for (index, what_if) in what_ifs.iter().enumerate() {
         let (mark, style) =
             if index == *cursor { ('►', StyleRole::Accent) } else { (' ', StyleRole::Title) };
         let tick = if ticked.contains(&index) { 'x' } else { ' ' };
-        let mut row = Row::new(sheet.theme)
-            .say(style, format!("{mark} {} [{tick}] {}", index + 1, what_if.title()));
-        let day = view.player.completed_reruns.get(&vec![index]);
-        if let Some((figure, day)) =
-            score.zip(day).filter(|_| view.player.revealed.contains(&index))
+        let entry = format!("{mark} {} [{tick}] {}", index + 1, what_if.title());
+        let mut row = Row::new(page.theme).say(style, entry);
+        if view.player.revealed.contains(&index)
+            && let Some(rerun) = view.player.completed_reruns.get(&vec![index])
+            && let Some(score) = first_figure(rerun)
         {
-            row.tab(column);
-            row.add(
-                StyleRole::Text,
-                format!("{}: {}", figure.label, day.statistic_text(&figure.is)),
-            );
+            row.tab(MENU_INDENT + title_width + 2);
+            row.add(StyleRole::Text, score);
         }
-        sheet.rows.push(row);
-        sheet.hanging_paragraph(
-            (StyleRole::Text, ""),
-            MENU_INDENT,
-            StyleRole::Muted,
-            &what_if.description(),
-        );
+        page.rows.push(row);
+
+        let description = what_if.description();
+        page.hanging_paragraph((StyleRole::Text, ""), MENU_INDENT, StyleRole::Muted, &description);
     }
-    sheet.gap();
-    sheet.text(
-        StyleRole::Muted,
-        "Unless a source is named, a what-if is the idea of this file's author.",
-    );
+
+    page.gap();
+    let note = "Unless a source is named, a what-if is the idea of this file's author.";
+    page.text(StyleRole::Muted, note);
+}
+
+fn add_menu_heading(view: &View<'_>, page: &mut PageBuilder<'_>) {
+    // A short screen may not show the rows that are ticked, although Enter runs them too.
+    let (_, ticked) = &view.player.menu;
+    let title = if ticked.is_empty() {
+        "WHAT IF: PREDICT, THEN RUN".to_owned()
+    } else {
+        let numbers = ticked.iter().map(|index| index + 1);
+        format!("WHAT IF: {} TICKED", english::list(numbers, "AND"))
+    };
+
+    if !view.incident.figures.is_empty()
+        && let Some(score) = first_figure(&view.incident.actual_run())
+    {
+        page.heading(&title, &[&format!("{score} in the baseline")]);
+    } else {
+        page.heading(&title, &[]);
+    }
+}
+
+/// Formats the incident's first figure, by which the menu compares runs.
+fn first_figure(run: &IncidentRun) -> Option<String> {
+    let (_, figure) = run.incident.figures.iter().next()?;
+    Some(format!("{}: {}", figure.label, run.statistic_text(&figure.is)))
 }
 
 /// Lays out the incident's cascade of events next to another author's description of the same
 /// events, such as an article.
-fn add_external_account(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
-    let Some(by) = &view.incident.retold_by else {
-        return sheet.text(StyleRole::Text, "This outage has no second account to compare with.");
+fn add_external_account(view: &View<'_>, page: &mut PageBuilder<'_>) {
+    let Some(author) = &view.incident.retold_by else {
+        page.text(StyleRole::Text, "This outage has no second account to compare with.");
+        return;
     };
-    let half = usize::from(sheet.width.min(COLUMNS_MAX + 20)) / 2;
-    sheet.text(StyleRole::Text, &retold(by));
-    sheet.gap();
-    let mut heads = Row::new(sheet.theme).say(StyleRole::Title, "THAT ACCOUNT");
-    heads.tab(half);
-    sheet.rows.push(heads.say(StyleRole::Title, "THE CASCADE AND ITS SOURCES"));
+    page.text(StyleRole::Text, &introduce_account(author));
+    page.gap();
+
+    let half = usize::from(page.width.min(COLUMNS_MAX + 20)) / 2;
+    let mut headings = Row::new(page.theme).say(StyleRole::Title, "THAT ACCOUNT");
+    headings.tab(half);
+    headings.add(StyleRole::Title, "THE CASCADE AND ITS SOURCES");
+    page.rows.push(headings);
+
     for step in view.incident.steps() {
-        let Some(told) = &step.told_as else { continue };
-        let column = |parts: [(StyleRole, String); 2]| -> Vec<(StyleRole, String)> {
-            let lines = |(style, text): (StyleRole, String)| {
-                wrapped(&text, half - 2).into_iter().map(move |l| (style, l))
-            };
-            parts.into_iter().flat_map(lines).collect()
-        };
-        let text = step.short.as_ref().unwrap_or(&step.says);
-        let right = column([
-            (
-                role_style(step),
-                format!("{}: {text}", step.class.map_or(step.role_title(), Class::title)),
-            ),
-            (StyleRole::Text, told.but.clone()),
-        ]);
-        let left = column([
-            (StyleRole::Accent, told.subject().to_owned()),
-            (StyleRole::Text, told.says.clone()),
-        ]);
-        sheet.gap();
-        for line in 0..left.len().max(right.len()) {
-            let mut row = Row::new(sheet.theme);
-            left.get(line).cloned().into_iter().for_each(|(style, text)| row.add(style, text));
-            row.tab(half);
-            right.get(line).cloned().into_iter().for_each(|(style, text)| row.add(style, text));
-            sheet.rows.push(row);
-        }
+        let Some(retelling) = &step.told_as else { continue };
+        let text_width = half - 2;
+        let mut left = styled_lines(StyleRole::Accent, retelling.subject(), text_width);
+        left.extend(styled_lines(StyleRole::Text, &retelling.says, text_width));
+
+        let class = step.class.map_or(step.role_title(), Class::title);
+        let title = format!("{class}: {}", step.short_text());
+        let mut right = styled_lines(role_style(step), &title, text_width);
+        right.extend(styled_lines(StyleRole::Text, &retelling.but, text_width));
+
+        page.gap();
+        page.side_by_side(&left, &right, half);
     }
 }
 
-fn retold(by: &str) -> String {
-    format!("This outage is also told by {by}.")
+fn styled_lines(style: StyleRole, text: &str, width: usize) -> Vec<StyledLine> {
+    wrapped(text, width).into_iter().map(|line| (style, line)).collect()
+}
+
+fn introduce_account(author: &str) -> String {
+    format!("This outage is also told by {author}.")
 }
 
 /// Lists what the sources say against a second account, each beside the class that it gives.
-fn add_differences(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
-    let Some(by) = &view.incident.retold_by else { return };
-    let all = || view.incident.steps().filter_map(|it| it.told_as.as_ref());
-    sheet.heading("WHERE THE SOURCES DIFFER FROM ANOTHER ACCOUNT", &[]);
-    sheet.text(StyleRole::Text, &retold(by));
-    let indent = all().map(|it| it.subject().len() + 2).max().unwrap_or(0);
-    for told in all() {
-        let text = told.short.as_ref().unwrap_or(&told.but);
-        sheet.hanging_paragraph((StyleRole::Title, told.subject()), indent, StyleRole::Text, text);
+fn add_differences(incident: &Incident, page: &mut PageBuilder<'_>) {
+    let Some(author) = &incident.retold_by else { return };
+    page.heading("WHERE THE SOURCES DIFFER FROM ANOTHER ACCOUNT", &[]);
+    page.text(StyleRole::Text, &introduce_account(author));
+
+    let retellings = incident.steps().filter_map(|step| step.told_as.as_ref());
+    let indent =
+        retellings.clone().map(|retelling| retelling.subject().len() + 2).max().unwrap_or(0);
+    for retelling in retellings {
+        let difference = retelling.short.as_ref().unwrap_or(&retelling.but);
+        let label = (StyleRole::Title, retelling.subject());
+        page.hanging_paragraph(label, indent, StyleRole::Text, difference);
     }
-    sheet.gap();
+    page.gap();
 }
 
-fn sources(view: &View<'_>, sheet: &mut PageBuilder<'_>) {
-    let (incident, day) = (view.incident, &view.measurements);
-    sheet.heading("SOURCES", &[]);
-    incident
-        .sources
-        .iter()
-        .for_each(|source| sheet.text(StyleRole::Text, &incident.cite(&source.by)));
-    sheet.gap();
-    add_differences(view, sheet);
-    sheet.heading("HOW THE MODEL WAS MADE", &[]);
-    sheet.text(StyleRole::Text, &incident.modelling_notes().join(" "));
-    sheet.gap();
-    if day.is_over() {
-        sheet.rows.extend(metrics_table(view, sheet.theme, sheet.width));
-        sheet.gap();
+fn add_sources(view: &View<'_>, page: &mut PageBuilder<'_>) {
+    let incident = view.incident;
+    let run = &view.measurements;
+
+    page.heading("SOURCES", &[]);
+    for source in &incident.sources {
+        page.text(StyleRole::Text, &incident.cite(&source.by));
     }
-    sheet.heading("DOCUMENTED FACTS", &["✓ the baseline agrees"]);
-    let real = incident.actual_run();
-    for fact in &incident.facts {
-        let (mark, style) = real
-            .missed_fact(&fact.test)
-            .map_or(("✓", StyleRole::Contained), |_| ("✗", StyleRole::Failure));
-        let fitted = if fact.fitted { "; model fitted" } else { "" };
-        sheet.hanging_paragraph(
-            (style, mark),
-            2,
-            StyleRole::Text,
-            &format!("{} ({}{fitted})", fact.says, fact.by),
-        );
+    page.gap();
+
+    add_differences(incident, page);
+
+    page.heading("HOW THE MODEL WAS MADE", &[]);
+    page.text(StyleRole::Text, &incident.modelling_notes().join(" "));
+    page.gap();
+
+    if run.is_over() {
+        page.rows.extend(metrics_table(view, page.theme, page.width));
+        page.gap();
     }
-    sheet.gap();
-    sheet.heading("TERMS", &[]);
+
+    add_facts(incident, page);
+    page.gap();
+
+    page.heading("TERMS", &[]);
     for (term, definition) in incident.terms.iter() {
-        sheet.hanging_paragraph(
-            (StyleRole::Text, ""),
-            0,
-            StyleRole::Text,
-            &format!("{term}: {definition}"),
-        );
+        page.text(StyleRole::Text, &format!("{term}: {definition}"));
     }
-    sheet.gap();
-    sheet.heading(
-        &format!("SIMULATED VALUES AT {}", incident.clock.label_at(day.current_sample())),
-        &[],
-    );
-    incident.gauges.iter().for_each(|(name, _)| {
-        sheet.text(StyleRole::Text, &day.describe_gauge(name, day.current_sample()));
-    });
+    page.gap();
+
+    let now = run.current_sample();
+    page.heading(&format!("SIMULATED VALUES AT {}", incident.clock.label_at(now)), &[]);
+    for (gauge, _) in incident.gauges.iter() {
+        page.text(StyleRole::Text, &run.describe_gauge(gauge, now));
+    }
+}
+
+/// Lists the documented facts, each with a mark for whether the baseline reproduces it.
+fn add_facts(incident: &'static Incident, page: &mut PageBuilder<'_>) {
+    page.heading("DOCUMENTED FACTS", &["✓ the baseline agrees"]);
+    let baseline = incident.actual_run();
+    for fact in &incident.facts {
+        let is_missed = baseline.missed_fact(&fact.test).is_some();
+        let mark =
+            if is_missed { (StyleRole::Failure, "✗") } else { (StyleRole::Contained, "✓") };
+        let text = format!("{} ({})", fact.says, fact.attribution());
+        page.hanging_paragraph(mark, 2, StyleRole::Text, &text);
+    }
 }
 
 /// Builds a table of the incident's key metrics so far. If a what-if rerun is shown, the table
 /// compares it with the simulation of the real incident. Otherwise it compares the simulated values
 /// with the documented ones.
 pub(super) fn metrics_table<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
-    let (incident, day) = (view.incident, &view.measurements);
-    if incident.figures.is_empty() {
+    if view.incident.figures.is_empty() {
         return Vec::new();
     }
-    let title = if day.is_over() { "SUMMARY" } else { "SO FAR" };
-    let labels = incident.figures.iter().map(|(_, figure)| figure.label.width());
-    let first = labels.chain([title.len()]).max().unwrap_or(0) + 2;
-    let left = view.baseline.as_ref().map_or(day, |(_, baseline)| baseline);
-    let values = incident.figures.iter().map(|(_, figure)| left.statistic_text(&figure.is).width());
-    let second = values.fold(12, usize::max) + 2;
-    let row = |cells: [(StyleRole, String); 3]| {
+    let table = metrics_cells(view);
+    let label_width = table.iter().map(|[(_, label), ..]| label.width()).fold(0, usize::max);
+    let value_width = table.iter().map(|[_, (_, value), _]| value.width()).fold(12, usize::max);
+    let columns = [0, label_width + 2, label_width + 2 + value_width + 2];
+
+    let mut rows = Vec::new();
+    for cells in table {
         let mut row = Row::new(theme);
-        for ((style, text), column) in cells.into_iter().zip([0, first, first + second]) {
+        for ((style, text), column) in cells.into_iter().zip(columns) {
+            let room = usize::from(width).saturating_sub(column);
             row.tab(column);
-            row.add(
-                style,
-                crate::tui::widgets::styled_row::clip(
-                    &text,
-                    usize::from(width).saturating_sub(column),
-                )
-                .into_owned(),
-            );
+            row.add(style, clip(&text, room).into_owned());
         }
-        row
-    };
-    let heads =
-        if view.baseline.is_some() { ["baseline", "what-if"] } else { ["simulated", "documented"] };
-    let mut rows = vec![row([
-        (StyleRole::Title, title.into()),
-        (StyleRole::Muted, heads[0].into()),
-        (StyleRole::Muted, heads[1].into()),
-    ])];
-    for (name, figure) in incident.figures.iter() {
-        let (label, own) =
-            ((StyleRole::Text, figure.label.clone()), day.statistic_text(&figure.is));
-        rows.push(row(match &view.baseline {
-            Some((_, real)) => [
-                label,
-                (StyleRole::Text, real.statistic_text(&figure.is)),
-                (StyleRole::Accent, own),
-            ],
-            None => [
-                label,
-                (StyleRole::Title, own),
-                (StyleRole::Text, incident.documented_value(name).unwrap_or_default()),
-            ],
-        }));
+        rows.push(row);
     }
     rows
+}
+
+/// Returns the headings of the table of metrics, and then each figure's label and two values.
+fn metrics_cells(view: &View<'_>) -> Vec<[StyledLine; 3]> {
+    let run = &view.measurements;
+    let title = if run.is_over() { "SUMMARY" } else { "SO FAR" };
+    let [left, right] =
+        if view.baseline.is_some() { ["baseline", "what-if"] } else { ["simulated", "documented"] };
+    let mut table = vec![[
+        (StyleRole::Title, title.to_owned()),
+        (StyleRole::Muted, left.to_owned()),
+        (StyleRole::Muted, right.to_owned()),
+    ]];
+
+    for (name, figure) in view.incident.figures.iter() {
+        let label = (StyleRole::Text, figure.label.clone());
+        let value = run.statistic_text(&figure.is);
+        if let Some(baseline) = &view.baseline {
+            let in_baseline = baseline.run.statistic_text(&figure.is);
+            table.push([label, (StyleRole::Text, in_baseline), (StyleRole::Accent, value)]);
+        } else {
+            let documented = view.incident.documented_value(name).unwrap_or_default();
+            table.push([label, (StyleRole::Title, value), (StyleRole::Text, documented)]);
+        }
+    }
+    table
 }

@@ -3,7 +3,7 @@
 use crate::lab::session::service_samples::PERIOD;
 use crate::lab::text::fault_descriptions;
 use crate::lab::{FaultStatus, Names, Origin};
-
+use crate::sim::Address;
 use crate::tui::lab::Lab;
 
 pub(super) struct UserFault {
@@ -19,19 +19,27 @@ pub(super) struct UserFault {
 
 pub(super) fn list(lab: &Lab) -> Vec<UserFault> {
     let session = lab.session();
-    let services = |fault| {
-        let (names, targets) =
-            (Names::of(session.scenario()), session.targets_of(fault).unwrap_or_default());
-        let service = |name: &str| name.split('.').next().unwrap_or(name).to_owned();
-        targets.iter().filter_map(|it| names.name(*it).map(&service)).collect()
-    };
-    let own = lab.faults.iter().filter(|(fault, _)| fault.origin == Origin::Hand);
-    let described = own.map(|(fault, status)| UserFault {
-        sample: (fault.at.0 / PERIOD.0) as usize,
-        class: crate::faults::class(&fault.spec).title(),
-        effect: Names::of(session.scenario()).tell(&fault_descriptions::broke(session, fault)),
-        services: services(fault.id),
-        is_healed: *status == FaultStatus::Healed,
-    });
-    described.collect()
+    let mut user_faults = Vec::new();
+    for (fault, status) in &lab.faults {
+        if fault.origin != Origin::Hand {
+            continue;
+        }
+        let names = Names::of(session.scenario());
+        let targets = session.targets_of(fault.id).unwrap_or_default();
+        user_faults.push(UserFault {
+            sample: (fault.at.0 / PERIOD.0) as usize,
+            class: crate::faults::class(&fault.spec).title(),
+            effect: names.tell(&fault_descriptions::broke(session, fault)),
+            services: targets.iter().filter_map(|&target| service_name(&names, target)).collect(),
+            is_healed: *status == FaultStatus::Healed,
+        });
+    }
+    user_faults
+}
+
+/// Returns the name of an instance's service: `resolver` for `resolver.1`.
+fn service_name(names: &Names, instance: Address) -> Option<String> {
+    let name = names.name(instance)?;
+    let service = name.split_once('.').map_or(name, |(service, _)| service);
+    Some(service.to_owned())
 }
