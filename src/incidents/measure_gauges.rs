@@ -43,6 +43,14 @@ struct OperatorAction {
     index: u32,
 }
 
+/// A step of the incident that has occurred in a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Occurrence {
+    /// The index of the step.
+    pub step: usize,
+    pub sample: usize,
+}
+
 impl IncidentRun {
     /// Evaluates the samples of a run of `scenario`. The scenario must contain every service that
     /// the incident's gauges measure.
@@ -136,7 +144,8 @@ impl IncidentRun {
     /// not show them although they have occurred.
     #[must_use]
     pub fn told_up_to(mut self, told: usize) -> IncidentRun {
-        self.untold_steps = self.timeline().into_iter().skip(told).map(|(step, _)| step).collect();
+        self.untold_steps =
+            self.timeline().into_iter().skip(told).map(|event| event.step).collect();
         self
     }
 
@@ -173,17 +182,16 @@ impl IncidentRun {
         self.occurred_at_by_id(id).is_some_and(|occurred_at| occurred_at <= at)
     }
 
-    /// Lists the timeline steps that have occurred, as pairs of step index and sample index, in
-    /// chronological order.
-    pub fn timeline(&self) -> Vec<(usize, usize)> {
-        let mut timeline: Vec<(usize, usize)> = (0..self.occurred_at.len())
-            .filter_map(|step| self.occurred_at(step).map(|at| (step, at)))
+    /// Lists the timeline steps that have occurred, in chronological order.
+    pub fn timeline(&self) -> Vec<Occurrence> {
+        let mut timeline: Vec<Occurrence> = (0..self.occurred_at.len())
+            .filter_map(|step| Some(Occurrence { step, sample: self.occurred_at(step)? }))
             .collect();
         // If two events occur at the same sample, list a scripted one or a repair first, since it
         // brings the other about.
-        timeline.order_by_key(|&(step, at)| {
+        timeline.order_by_key(|&Occurrence { step, sample }| {
             let is_in_cascade = step < self.incident.cascade.len();
-            (at, !self.is_scripted(step), is_in_cascade)
+            (sample, !self.is_scripted(step), is_in_cascade)
         });
         timeline
     }

@@ -35,7 +35,7 @@ pub use failing_part::failing_part;
 pub use format::{
     Case, Class, Element, Fate, Incident, Indicator, Repair, Role, Statistic, Step, Test, Tone,
 };
-pub use measure_gauges::IncidentRun;
+pub use measure_gauges::{IncidentRun, Occurrence};
 #[cfg(feature = "terminal")]
 pub use playhead::reading_us;
 pub use playhead::{Line, Playhead, TRIP_US};

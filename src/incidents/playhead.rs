@@ -1,6 +1,7 @@
 //! Plays an incident as a story: it stops at every sentence, and hurries through the time between two.
 
 use super::IncidentRun;
+use super::Occurrence;
 
 /// The time in which the request on the map goes there and back, in microseconds.
 pub const TRIP_US: u64 = 2_400_000;
@@ -54,8 +55,8 @@ fn stops(run: &IncidentRun, is_whole: bool) -> Vec<Playhead> {
 
     // A step's sentences are spread evenly over the time until the next step.
     let timeline = run.timeline();
-    for (index, &(step, from)) in timeline.iter().enumerate() {
-        let to = timeline.get(index + 1).map_or(incident.last_sample(), |&(_, at)| at);
+    for (index, &Occurrence { step, sample: from }) in timeline.iter().enumerate() {
+        let to = timeline.get(index + 1).map_or(incident.last_sample(), |next| next.sample);
         let sentences = 1 + incident.step(step).meanwhile.len();
         for asides in 0..sentences {
             let at = from + (to - from) * asides / sentences;
@@ -80,7 +81,7 @@ impl Playhead {
     pub fn opening(run: &IncidentRun, at: usize, text: &str) -> Playhead {
         Playhead {
             at: at.saturating_sub(1),
-            told: run.timeline().iter().filter(|&&(_, occurred_at)| occurred_at < at).count(),
+            told: run.timeline().iter().filter(|event| event.sample < at).count(),
             is_opening: true,
             wait_us: reading_us(text),
             ..Playhead::default()
@@ -138,7 +139,7 @@ impl Playhead {
     /// Returns the index of the step that was told last.
     fn latest_step(self, run: &IncidentRun) -> Option<usize> {
         let index = self.told.checked_sub(1)?;
-        run.timeline().get(index).map(|&(step, _)| step)
+        run.timeline().get(index).map(|event| event.step)
     }
 
     /// Plays for some time, but not beyond what `run` has simulated.
@@ -205,9 +206,11 @@ impl IncidentRun {
 
     /// Returns the sample of the first step that `other` lacks, or has at a different time.
     fn first_unmatched_sample(&self, other: &IncidentRun) -> Option<usize> {
-        let (_, at) = self.timeline().into_iter().find(|&(step, at)| {
-            other.occurred_at(step).is_none_or(|other_at| other_at.abs_diff(at) > JITTER)
+        let unmatched = self.timeline().into_iter().find(|event| {
+            other
+                .occurred_at(event.step)
+                .is_none_or(|sample| sample.abs_diff(event.sample) > JITTER)
         })?;
-        Some(at)
+        Some(unmatched.sample)
     }
 }

@@ -47,17 +47,17 @@ impl IncidentRun {
         run_alone
             .timeline()
             .into_iter()
-            .filter(|&(step, _)| self.occurred_at(step).is_none())
-            .map(|(step, _)| incident.step(step))
+            .filter(|event| self.occurred_at(event.step).is_none())
+            .map(|event| incident.step(event.step))
             .find(|step| step.only_in_what_ifs)
     }
 
     /// Finds the first step of the cascade that occurs in this run, but not in `other`.
     fn first_step_missing_from(&self, other: &IncidentRun) -> Option<&'static Step> {
-        let (step, _) = self.timeline().into_iter().find(|&(step, _)| {
-            step < self.incident.cascade.len() && other.occurred_at(step).is_none()
+        let missing = self.timeline().into_iter().find(|event| {
+            event.step < self.incident.cascade.len() && other.occurred_at(event.step).is_none()
         })?;
-        Some(self.incident.step(step))
+        Some(self.incident.step(missing.step))
     }
 
     /// Explains the result of this complete run, to which `what_ifs` were applied. The file's own

@@ -3,6 +3,7 @@
 
 use super::format::{Answer, Question, Run, Talk, TalkStep};
 use super::from_replay_or_lesson::{caption_step, empty_talk, single_run};
+use crate::incidents::Occurrence;
 use crate::incidents::scenario_reference::ScenarioRef;
 use crate::incidents::{Class, Incident, IncidentRun, Rerun};
 use crate::lab::session::service_samples::PERIOD;
@@ -24,7 +25,7 @@ const DISCUSSED_WHAT_IFS_MAX: usize = 3;
 pub(crate) fn build_talk(incident: &'static Incident) -> Talk {
     let day = incident.actual_run();
     let (mut steps, mut previous) = (Vec::new(), 0);
-    for (number, (step, at)) in day.timeline().into_iter().enumerate() {
+    for (number, Occurrence { step, sample: at }) in day.timeline().into_iter().enumerate() {
         // Ask the audience for the event's failure class. Skip the question if the event happens at
         // the same time as the previous one, because the answer is then already on screen.
         let asks = (at > previous).then(|| class_question(&day, step, number)).flatten();

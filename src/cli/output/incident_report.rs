@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use serde::Serialize;
 
 use super::text_layout::{paragraph, wrap_hanging};
+use crate::incidents::Occurrence;
 use unicode_width::UnicodeWidthStr;
 
 use super::text_layout::padded;
@@ -79,7 +80,7 @@ fn cascade_table(day: &IncidentRun, is_real: bool) -> String {
     ];
     let mut rows = vec![heads.map(str::to_owned).to_vec()];
     let real = (!is_real).then(|| incident.actual_run());
-    for (index, _) in day.timeline() {
+    for Occurrence { step: index, .. } in day.timeline() {
         let step = incident.step(index);
         let (time, last) = match &real {
             None => (day.time_label(index), day.source_label(index)),
@@ -137,7 +138,7 @@ struct StepJson {
 impl Json {
     pub fn of(incident: &'static Incident, session: &Session) -> Json {
         let day = IncidentRun::from_session(incident, session);
-        let step = |(index, at)| {
+        let step = |Occurrence { step: index, sample: at }| {
             let step = incident.step(index);
             StepJson {
                 id: &step.id,

@@ -295,8 +295,8 @@ impl Handout<'_> {
 fn timeline_table(incident: &'static Incident, is_solved: bool) -> String {
     let day = incident.actual_run();
     let headers = ["UTC", "Step", "Class", "Role", "Source of the event"];
-    let steps = day.timeline().into_iter().filter(|(index, _)| *index < incident.cascade.len());
-    let rows = steps.map(|(index, _)| {
+    let steps = day.timeline().into_iter().map(|event| event.step);
+    let rows = steps.filter(|index| *index < incident.cascade.len()).map(|index| {
         let step = incident.step(index);
         let is_exact = day.occurred_at(index) == Some(0) || day.is_on_time(index);
         let time = day.plain_time(index) + if is_exact { "" } else { " (simulated)" };

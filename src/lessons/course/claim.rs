@@ -135,9 +135,14 @@ impl Claim {
         }
     }
 
-    /// Returns whether the claim holds with today's names, and whether with those of 0.4.0.
-    pub fn readings(&self, picture: &Picture) -> [bool; 2] {
-        [self.holds_with(picture, Scene::value), self.holds_with(picture, Scene::former_value)]
+    /// Returns whether the claim holds with today's names.
+    pub fn holds_today(&self, picture: &Picture) -> bool {
+        self.holds_with(picture, Scene::value)
+    }
+
+    /// Returns whether the claim holds with the names of 0.4.0.
+    pub fn held_formerly(&self, picture: &Picture) -> bool {
+        self.holds_with(picture, Scene::former_value)
     }
 
     /// Returns whether the claim is about at least one run, and holds in each of them.
@@ -150,7 +155,7 @@ impl Claim {
     }
 
     pub fn holds(&self, picture: &Picture) -> bool {
-        self.readings(picture).contains(&true)
+        self.holds_today(picture) || self.held_formerly(picture)
     }
 
     pub(super) fn holds_in(&self, scene: &Scene) -> bool {

@@ -297,8 +297,7 @@ pub(crate) fn doubtful(phrase: &Phrase, picture: &Picture) -> Vec<Problem> {
 
 /// Reports a claim that holds only with the names of 0.4.0.
 fn former_name(claim: &Claim, picture: &Picture) -> Option<Problem> {
-    let [holds_today, held_formerly] = claim.readings(picture);
-    if holds_today || !held_formerly {
+    if claim.holds_today(picture) || !claim.held_formerly(picture) {
         return None;
     }
     let shown = picture.values(&claim.target).flatten().collect::<Vec<_>>().join("` and `");

@@ -6,6 +6,7 @@ use super::claim::Claim;
 use super::evidence::{all_untrue, meaningless};
 use super::format::{Beat, path};
 use super::player::Player;
+use super::player::Reply;
 use super::usage::Usage;
 use super::{CourseLesson, markup};
 use crate::lab::Problem;
@@ -91,7 +92,7 @@ fn check_played_beat(player: &Player, outcomes: &[Player]) -> Vec<Problem> {
     let text_path = path(turn.place, &[Field("text")]);
     problems.extend(all_untrue(&player.text(), turn.picture(), &text_path));
     for (index, outcome) in outcomes.iter().enumerate() {
-        if let Some((reply, _)) = outcome.reply() {
+        if let Some(Reply { phrase: reply, .. }) = outcome.reply() {
             let choice_path = path(turn.place, &beat.choice_path(index));
             problems.extend(all_untrue(&reply, outcome.turn().picture(), &choice_path));
         }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::CourseLesson;
 use super::format::{Beat, Choice, Place, Step};
 use super::markup::{BeatText, Phrase};
+use super::turn::Chosen;
 pub(super) use super::turn::Turn;
 use crate::lab::Session;
 use crate::lessons::meter::Meter;
@@ -49,6 +50,12 @@ fn resume_index(lesson: &CourseLesson, answers: &BTreeMap<String, Answer>) -> us
     }
     let last_beat = lesson.beats().count() - 1;
     after_answers.min(last_beat)
+}
+
+/// What the lesson says about a choice.
+pub(crate) struct Reply {
+    pub phrase: Phrase,
+    pub is_right: bool,
 }
 
 impl Player {
@@ -227,11 +234,11 @@ impl Player {
         BeatText::of(self.beat(), &self.turn().subject).phrase
     }
 
-    /// Returns the reply to the latest choice, and whether that was right.
-    pub fn reply(&self) -> Option<(Phrase, bool)> {
-        let (choice, is_right) = *self.turn().chosen.last()?;
+    /// Returns the reply to the latest choice.
+    pub fn reply(&self) -> Option<Reply> {
+        let Chosen { choice, is_right } = *self.turn().chosen.last()?;
         let (_, reply) = self.beat().choices()[choice];
-        Some((Phrase::of(reply, self.turn().picture()), is_right))
+        Some(Reply { phrase: Phrase::of(reply, self.turn().picture()), is_right })
     }
 
     /// Returns whether the learner has yet to answer the question or solve the task.

@@ -75,7 +75,7 @@ fn a_wrong_action_plays_out_and_leaves_no_trace_on_the_next() {
     }
     let mut direct = player.clone();
     player.choose(0);
-    assert!(player.turn().frames.len() > 1 && player.reply().is_some_and(|it| !it.1));
+    assert!(player.turn().frames.len() > 1 && player.reply().is_some_and(|reply| !reply.is_right));
     player.next();
     assert_eq!(player.position(), direct.position());
     player.choose(1);
@@ -284,7 +284,8 @@ fn no_rule_about_the_actions_alone_solves_the_tasks() {
         Player::visit_all(course_lesson, &mut |open, outcomes| {
             let Beat::Try { actions, .. } = open.beat() else { return };
             let choices = actions.iter().zip(outcomes).map(|(action, played)| {
-                let kind = if played.turn().chosen[0].1 { Choice::Right } else { Choice::Wrong };
+                let kind =
+                    if played.turn().chosen[0].is_right { Choice::Right } else { Choice::Wrong };
                 kind(action.text.clone(), String::new())
             });
             tasks.push(choices.collect());

@@ -21,12 +21,19 @@ pub(crate) struct Turn {
     pub frames: Vec<Picture>,
     /// The picture that the beat's own text is about.
     pub subject: Picture,
-    /// The options or actions that were chosen, oldest first, each with whether it was right.
-    pub chosen: Vec<(usize, bool)>,
+    /// The options or actions that were chosen, oldest first.
+    pub chosen: Vec<Chosen>,
     /// A move that did not work, which is a mistake in the lesson.
     pub problem: Option<Problem>,
     /// Such a move in the step's setup. It is reported whatever the learner chooses.
     setup_problem: Option<Problem>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Chosen {
+    /// The index of the option or action.
+    pub choice: usize,
+    pub is_right: bool,
 }
 
 /// Starts new runs and plays the step's setup. Tells the meter to expect the `next_moves` too.
@@ -127,29 +134,29 @@ impl Turn {
             Beat::Ask { options, .. } => options[choice].is_right(),
             Beat::Say { .. } => true,
         };
-        self.chosen.push((choice, is_right));
+        self.chosen.push(Chosen { choice, is_right });
         is_right
     }
 
     pub fn latest_choice(&self) -> Option<usize> {
-        self.chosen.last().map(|&(choice, _)| choice)
+        self.chosen.last().map(|chosen| chosen.choice)
     }
 
     pub(super) fn latest_right_choice(&self) -> Option<usize> {
-        self.chosen.iter().rfind(|&&(_, is_right)| is_right).map(|&(choice, _)| choice)
+        self.chosen.iter().rfind(|chosen| chosen.is_right).map(|chosen| chosen.choice)
     }
 
     pub(super) fn is_latest_choice_right(&self) -> bool {
-        self.chosen.last().is_some_and(|&(_, is_right)| is_right)
+        self.chosen.last().is_some_and(|chosen| chosen.is_right)
     }
 
     pub(super) fn has_failed_with(&self, choice: usize) -> bool {
-        self.chosen.iter().any(|&(tried, is_right)| tried == choice && !is_right)
+        self.chosen.iter().any(|chosen| chosen.choice == choice && !chosen.is_right)
     }
 
     /// Returns whether a choice was right, or `None` if it has not been tried.
     pub fn result_of(&self, choice: usize) -> Option<bool> {
-        self.chosen.iter().find(|&&(tried, _)| tried == choice).map(|&(_, is_right)| is_right)
+        self.chosen.iter().find(|chosen| chosen.choice == choice).map(|chosen| chosen.is_right)
     }
 
     fn runs_at(&self, is_before: bool) -> &[Run] {

@@ -12,6 +12,7 @@ use super::format::{Beat, Member, Part, Step, path};
 use super::messages::Filter;
 use super::moves::Move;
 use super::picture::Picture;
+use super::player::Reply;
 use super::player::{Player, Turn};
 use super::recorder::WALL;
 use super::runs::Run;
@@ -422,7 +423,7 @@ impl Usage {
         let turn = open.turn();
         let mut problems = Vec::new();
         for outcome in outcomes {
-            if let Some((reply, _)) = outcome.reply() {
+            if let Some(Reply { phrase: reply, .. }) = outcome.reply() {
                 problems.extend(doubtful(&reply, outcome.turn().picture()));
             }
         }

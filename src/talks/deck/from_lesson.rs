@@ -18,7 +18,7 @@ fn slides(lesson: &CourseLesson) -> Vec<(Slide, TalkStep)> {
     let mut all = Vec::new();
     Player::visit_all(Arc::new(lesson.clone()), &mut |open, outcomes| {
         // A dashboard is too small for a lecture hall, and a poll needs one right answer.
-        let is_right = |it: &Player| it.turn().chosen[0].1;
+        let is_right = |outcome: &Player| outcome.turn().chosen[0].is_right;
         let has_dashboard =
             open.step().cast.iter().any(|it| matches!(it, Member::Dashboard { .. }));
         let (beat, index) = (open.beat(), open.position().0 - 1);
@@ -33,7 +33,9 @@ fn slides(lesson: &CourseLesson) -> Vec<(Slide, TalkStep)> {
             ..caption_step(&slide.name, Span::ZERO, &open.text().plain())
         };
         if let Some(right) = outcomes.iter().position(is_right) {
-            let reply = |it: &Player| it.reply().map(|it| it.0.plain()).unwrap_or_default();
+            let reply = |outcome: &Player| {
+                outcome.reply().map(|reply| reply.phrase.plain()).unwrap_or_default()
+            };
             let answer = |(place, (it, (text, _))): (usize, (&Player, (&str, &str)))| {
                 if place == right {
                     Answer::Right(text.to_owned(), String::new())

@@ -20,8 +20,9 @@ fn words(text: &str) -> String {
 /// Returns whether the claims of an answer contradict its mark, with today's names and with former ones.
 fn is_mismarked((answer, is_right): &(String, bool), picture: &Picture) -> bool {
     let claims: Vec<_> = Phrase::of(answer, picture).pointers.into_iter().flatten().collect();
-    let holds = |reading: usize| claims.iter().all(|it| it.readings(picture)[reading]);
-    !claims.is_empty() && [0, 1].map(holds) == [!is_right; 2]
+    let holds_today = claims.iter().all(|claim| claim.holds_today(picture));
+    let held_formerly = claims.iter().all(|claim| claim.held_formerly(picture));
+    !claims.is_empty() && holds_today != *is_right && held_formerly != *is_right
 }
 
 /// Something in a talk that does not go as written.

@@ -149,7 +149,7 @@ impl Checker<'_> {
     /// Adds at most one warning for what `player` shows now, and none that its step already has.
     fn check_turn(&mut self, player: &Player, path: &[PathStep]) {
         // What the run does not have is an error, and needs no warning as well.
-        let phrase = player.reply().map_or_else(|| player.text(), |(reply, _)| reply);
+        let phrase = player.reply().map_or_else(|| player.text(), |reply| reply.phrase);
         if course::untrue(&phrase, player.turn().picture(), &[]).is_some() {
             return;
         }

@@ -125,9 +125,9 @@ impl LessonScreen {
     fn beat_aloud(&self) -> String {
         let player = &self.player;
         let text = match player.reply() {
-            Some((reply, is_right)) => {
-                let verdict = if is_right { "Right." } else { "No." };
-                format!("{verdict} {}", reply.plain())
+            Some(reply) => {
+                let verdict = if reply.is_right { "Right." } else { "No." };
+                format!("{verdict} {}", reply.phrase.plain())
             }
             None => player.text().plain(),
         };

@@ -247,7 +247,7 @@ pub(super) fn draw(
     if !player.step().cast.is_empty() {
         let height = below_intro.height.saturating_sub(reserved.beneath);
         canvas.area = Rect { height, ..below_intro };
-        let pointing = reply.as_ref().map_or(&text.phrase, |(reply, _)| reply);
+        let pointing = reply.as_ref().map_or(&text.phrase, |reply| &reply.phrase);
         shortfall = draw_picture(screen, pointing, context, &mut canvas);
         picture_rows = shortfall.height.min(canvas.area.height) + 1;
     }
@@ -260,11 +260,12 @@ pub(super) fn draw(
     drawn.rows.extend(choices.places(choices_area));
     let below_choices = draw_rows(&choices.rows, choices_area, &mut canvas);
 
-    if let Some((reply, is_right)) = reply
+    if let Some(reply) = reply
         && screen.played_us.is_none()
     {
         let (_, reply_area) = split_top(below_choices, layout.gap());
-        draw_rows(&layout.reply(&reply, is_right, &shortfall.inks), reply_area, &mut canvas);
+        let rows = layout.reply(&reply.phrase, reply.is_right, &shortfall.inks);
+        draw_rows(&rows, reply_area, &mut canvas);
     }
     shortfall
 }

@@ -181,7 +181,7 @@ fn an_answered_question_keeps_its_premise_and_its_picture() {
                 for answered in outcomes {
                     let place = format!("{name}, beat {}, at {size:?}", open.position().0);
                     let (page, after) = at_rest(&state, answered, size);
-                    let (reply, _) = answered.reply().expect("it is answered");
+                    let reply = answered.reply().expect("it is answered").phrase;
                     for part in [text.intro(), text.question(), &reply.pieces] {
                         assert!(page.contains(&unspaced(part)), "{place}: {}", unspaced(part));
                     }

@@ -23,7 +23,7 @@ pub(super) const TEXT_COLUMNS_MAX: u16 = 110;
 fn cascade_so_far(run: &IncidentRun) -> Vec<(usize, &'static Step)> {
     run.timeline()
         .into_iter()
-        .map(|(index, _)| (index, run.incident.step(index)))
+        .map(|event| (event.step, run.incident.step(event.step)))
         .filter(|(_, step)| step.class.is_some())
         .collect()
 }

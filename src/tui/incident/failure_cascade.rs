@@ -5,6 +5,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
 use super::user_faults::UserFault;
+use crate::incidents::Occurrence;
 use crate::incidents::{IncidentRun, Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::sim::collections::Sort;
@@ -206,7 +207,7 @@ impl Table {
     fn entries<'a>(&self, view: &View<'_>, theme: &'a Theme) -> Vec<Entry<'a>> {
         let selected = view.selected();
         let mut entries = Vec::new();
-        for (step, sample) in view.visible_events() {
+        for Occurrence { step, sample } in view.visible_events() {
             let is_selected = Some(step) == selected;
             let rows = self.step_rows(view, step, is_selected, theme);
             entries.push(Entry { sample, has_focus: is_selected, rows });

@@ -9,6 +9,7 @@ use crate::lab::session::service_samples::PERIOD;
 use crate::sim::{Instant, Span};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
+use crate::tui::lab::incident_player::WhatIfMenu;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page, SeekTarget};
 use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::scroll::{self, PAGE_ROWS};
@@ -224,7 +225,7 @@ const fn is_menu_action(action: Action) -> bool {
 /// user, if there is one.
 fn handle_menu_action(lab: &mut Lab, action: Action) -> Option<String> {
     let player = lab.incident.shown_mut()?;
-    let (cursor, ticked) = &mut player.menu;
+    let WhatIfMenu { cursor, ticked } = &mut player.menu;
     let count = player.incident.what_ifs.len();
     match action {
         Action::Move(Arrow::Up) => *cursor = cursor.saturating_sub(1),
@@ -272,10 +273,10 @@ fn run_chosen_what_ifs(lab: &mut Lab) -> Option<String> {
 /// Lists the ticked what-ifs. Unless the user has changed the ticks from those of the current run,
 /// the one under the cursor counts too.
 fn chosen_what_ifs(player: &IncidentPlayer) -> Vec<usize> {
-    let (cursor, ticked) = &player.menu;
-    let (_, applied) = &player.applied;
+    let WhatIfMenu { cursor, ticked } = &player.menu;
+    let applied = player.applied_what_ifs().unwrap_or_default();
     let mut chosen = ticked.clone();
-    if ticked.is_empty() || ticked.iter().eq(applied.as_deref().unwrap_or_default()) {
+    if ticked.is_empty() || ticked.iter().eq(applied) {
         chosen.insert(*cursor);
     }
     chosen.into_iter().collect()

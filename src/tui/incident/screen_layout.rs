@@ -11,6 +11,7 @@ use super::map::Map;
 use super::system_diagram::SystemDiagram;
 use super::user_faults::{self, UserFault};
 use super::{chart, failure_cascade, story_page, text_pages};
+use crate::incidents::Occurrence;
 use crate::incidents::{Incident, IncidentRun, Tone};
 use crate::lab::Session;
 use crate::lessons::tutor::incident_steps::Visibility;
@@ -84,7 +85,7 @@ fn describe_change(player: &IncidentPlayer, session: &Session) -> Option<String>
 
 /// Returns the samples at which the steps of a run occur.
 pub(super) fn step_samples(run: &IncidentRun) -> BTreeSet<usize> {
-    run.timeline().into_iter().map(|(_, at)| at).collect()
+    run.timeline().into_iter().map(|event| event.sample).collect()
 }
 
 impl<'a> View<'a> {
@@ -129,20 +130,19 @@ impl<'a> View<'a> {
         self.lab.exercise().map_or(Visibility::Shown, |exercise| exercise.visibility(id))
     }
 
-    /// Lists the incident's visible events in chronological order. Each is a pair of the event's
-    /// index and the index of the measurement sample at which it occurred.
-    pub fn visible_events(&self) -> Vec<(usize, usize)> {
+    /// Lists the incident's visible events in chronological order.
+    pub fn visible_events(&self) -> Vec<Occurrence> {
         let mut steps = self.measurements.timeline();
         if self.lab.user_controls_time() && self.user_faults.is_empty() {
             steps.truncate(self.player.playhead.told);
         }
-        steps.retain(|(step, _)| self.visibility(*step) != Visibility::Hidden);
+        steps.retain(|event| self.visibility(event.step) != Visibility::Hidden);
         steps
     }
 
     /// Lists the indices of the visible events, in chronological order.
     pub fn visible_steps(&self) -> Vec<usize> {
-        self.visible_events().into_iter().map(|(step, _)| step).collect()
+        self.visible_events().into_iter().map(|event| event.step).collect()
     }
 
     /// Returns the index of the incident event to highlight: the one that a lesson is asking about,

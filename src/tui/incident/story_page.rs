@@ -11,6 +11,7 @@ use super::screen_layout::{View, skip_rows, take_rows};
 use super::system_diagram::Highlight;
 use super::{chart, classes, text_pages};
 use crate::english;
+use crate::incidents::Occurrence;
 use crate::incidents::{IncidentRun, Line, Step};
 use crate::tui::lab::incident_player::Page;
 use crate::tui::widgets::spans::draw_rows;
@@ -194,11 +195,11 @@ fn sentence_block<'a>(
 
 fn class_trail<'a>(
     view: &View<'_>,
-    timeline: &[(usize, usize)],
+    timeline: &[Occurrence],
     theme: &'a Theme,
     width: u16,
 ) -> Vec<Row<'a>> {
-    let steps: Vec<&Step> = timeline.iter().map(|&(index, _)| view.incident.step(index)).collect();
+    let steps: Vec<&Step> = timeline.iter().map(|event| view.incident.step(event.step)).collect();
     classes::trail(&steps, theme, width)
 }
 

@@ -7,7 +7,9 @@ use unicode_width::UnicodeWidthStr;
 use super::failure_cascade::{details, role_style};
 use super::screen_layout::{View, section_heading};
 use crate::english;
+use crate::incidents::Occurrence;
 use crate::incidents::{Class, Incident, IncidentRun, Step};
+use crate::tui::lab::incident_player::WhatIfMenu;
 use crate::tui::lab::incident_player::{IncidentPlayer, Page};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, clip, padded};
@@ -155,7 +157,7 @@ fn add_explanation(view: &View<'_>, index: usize, page: &mut PageBuilder<'_>) {
 fn add_causes(run: &IncidentRun, effect: usize, page: &mut PageBuilder<'_>) {
     let causes = all_causes(run.incident, effect);
     let mut label = "Caused by";
-    for (index, _) in run.timeline().into_iter().rev() {
+    for Occurrence { step: index, .. } in run.timeline().into_iter().rev() {
         if causes.contains(&index) {
             let cause = run.incident.step(index);
             let time = run.time_label(index);
@@ -218,7 +220,7 @@ fn prevented_by(player: &IncidentPlayer, step: usize) -> String {
 /// Returns the scroll offset that keeps the highlighted entry of the menu of alternative scenarios
 /// (what-ifs) in view.
 pub(super) fn menu_scroll(player: &IncidentPlayer, area: Rect) -> usize {
-    let (cursor, _) = player.menu;
+    let cursor = player.menu.cursor;
     let text_width = usize::from(area.width.min(COLUMNS_MAX)).saturating_sub(MENU_INDENT);
     let entry_rows: usize = player.incident.what_ifs[..=cursor]
         .iter()
@@ -231,7 +233,7 @@ pub(super) fn menu_scroll(player: &IncidentPlayer, area: Rect) -> usize {
 
 fn add_what_if_menu(view: &View<'_>, page: &mut PageBuilder<'_>) {
     let what_ifs = &view.incident.what_ifs;
-    let (cursor, ticked) = &view.player.menu;
+    let WhatIfMenu { cursor, ticked } = &view.player.menu;
     add_menu_heading(view, page);
 
     let title_width = what_ifs.iter().map(|what_if| what_if.title().width()).max().unwrap_or(0);
@@ -261,7 +263,7 @@ fn add_what_if_menu(view: &View<'_>, page: &mut PageBuilder<'_>) {
 
 fn add_menu_heading(view: &View<'_>, page: &mut PageBuilder<'_>) {
     // A short screen may not show the rows that are ticked, although Enter runs them too.
-    let (_, ticked) = &view.player.menu;
+    let ticked = &view.player.menu.ticked;
     let title = if ticked.is_empty() {
         "WHAT IF: PREDICT, THEN RUN".to_owned()
     } else {

@@ -61,9 +61,7 @@ pub(crate) struct IncidentPlayer {
     /// Index of the selected event in the incident's cascade. If `None`, the latest event is
     /// selected.
     pub selected: Option<usize>,
-    /// The state of the menu of alternative scenarios (what-ifs): the index of the highlighted
-    /// entry, and the indices of the ticked ones.
-    pub menu: (usize, BTreeSet<usize>),
+    pub menu: WhatIfMenu,
     /// Indices of the alternative scenarios (what-ifs) whose combined rerun is shown beside the
     /// real incident.
     pub compared_what_ifs: Vec<usize>,
@@ -73,10 +71,9 @@ pub(crate) struct IncidentPlayer {
     /// The what-ifs that the user has run. The menu hides the others' results.
     pub revealed: BTreeSet<usize>,
     unfinished_rerun: Option<UnfinishedRerun>,
-    /// The session's scenario, paired with the indices of the incident's alternative scenarios
-    /// (what-ifs) that were applied to produce it. The indices are `None` if the scenario differs
-    /// from the real incident in any other way.
-    pub applied: (Scenario, Option<Vec<usize>>),
+    /// The session's scenario at the last `sync`.
+    scenario: Scenario,
+    applied_what_ifs: Option<Vec<usize>>,
     /// The settings that the user has changed in the search, if any.
     pub typed_settings: Option<String>,
     pub repairs: Option<Repairs>,
@@ -144,6 +141,13 @@ pub(super) const fn time_of_sample(sample: usize) -> Instant {
     Instant(sample as u64 * PERIOD.0)
 }
 
+/// The state of the menu of what-ifs, which are given by their indices.
+#[derive(Clone, Debug)]
+pub(crate) struct WhatIfMenu {
+    pub cursor: usize,
+    pub ticked: BTreeSet<usize>,
+}
+
 impl IncidentPlayer {
     pub fn new(incident: &'static Incident, session: &Session) -> IncidentPlayer {
         let scenario = session.scenario();
@@ -153,12 +157,13 @@ impl IncidentPlayer {
             page: Page::default(),
             scroll: 0,
             selected: None,
-            menu: (suggested.unwrap_or(0), BTreeSet::new()),
+            menu: WhatIfMenu { cursor: suggested.unwrap_or(0), ticked: BTreeSet::new() },
             compared_what_ifs: Vec::new(),
             completed_reruns: BTreeMap::new(),
             revealed: BTreeSet::new(),
             unfinished_rerun: None,
-            applied: (scenario.clone(), incident.applied_what_ifs(scenario)),
+            scenario: scenario.clone(),
+            applied_what_ifs: incident.applied_what_ifs(scenario),
             typed_settings: None,
             repairs: None,
             opened_on: None,
@@ -184,8 +189,7 @@ impl IncidentPlayer {
     /// Returns the indices of the what-ifs that produce the session's scenario, or `None` if it
     /// differs from the real incident in any other way.
     pub fn applied_what_ifs(&self) -> Option<&[usize]> {
-        let (_, what_ifs) = &self.applied;
-        what_ifs.as_deref()
+        self.applied_what_ifs.as_deref()
     }
 
     /// Returns the first sentence of the story.
@@ -258,9 +262,9 @@ impl IncidentPlayer {
     /// Keeps up with a session that a lesson has replaced, or that something else has moved.
     pub fn sync(&mut self, session: &Session) {
         let scenario = session.scenario();
-        let (known_scenario, _) = &self.applied;
-        if known_scenario != scenario {
-            self.applied = (scenario.clone(), self.incident.applied_what_ifs(scenario));
+        if self.scenario != *scenario {
+            self.scenario = scenario.clone();
+            self.applied_what_ifs = self.incident.applied_what_ifs(scenario);
             self.stored = self.incident.stored_run(scenario, session.seed());
         }
 
@@ -278,9 +282,7 @@ impl IncidentPlayer {
         self.scroll = 0;
 
         // A slide may show a what-if already, and the question is then what else would help.
-        let applied = self.applied_what_ifs().unwrap_or_default().iter().copied().collect();
-        let (_, ticked) = &mut self.menu;
-        *ticked = applied;
+        self.menu.ticked = self.applied_what_ifs().unwrap_or_default().iter().copied().collect();
     }
 
     /// Returns all that is known of the run that is shown, including what is still to be played.
@@ -413,7 +415,7 @@ impl IncidentPlayer {
     pub fn event_proximity(&self, session: &Session) -> EventProximity {
         let now = sample_at(session.clock());
         let timeline = self.known(session).timeline();
-        let event_samples = timeline.iter().map(|(_, sample)| *sample).filter(|sample| *sample > 0);
+        let event_samples = timeline.iter().map(|event| event.sample).filter(|sample| *sample > 0);
         match event_samples.map(|sample| sample.abs_diff(now)).min() {
             Some(distance) if distance <= NEAR_EVENT_SECS => EventProximity::High,
             Some(distance) if distance > FAR_FROM_EVENT_SECS => EventProximity::Low,

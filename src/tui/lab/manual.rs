@@ -71,6 +71,14 @@ fn start_of_current_line(director: &Director) -> Option<EventId> {
     Some(*first_record)
 }
 
+pub(in crate::tui) struct SelectedMessage {
+    /// Its index among the waiting messages.
+    pub index: usize,
+    pub message: Waiting,
+    /// How a sentence names it.
+    pub pattern: Pattern,
+}
+
 impl Lab {
     /// Returns whether the run moves only when the user says so.
     pub(in crate::tui) fn is_stopped(&self) -> bool {
@@ -129,8 +137,7 @@ impl Lab {
         }
     }
 
-    /// Returns the selected message with its index, and the pattern that names it.
-    pub(in crate::tui) fn selected_message(&self) -> Option<(usize, Waiting, Pattern)> {
+    pub(in crate::tui) fn selected_message(&self) -> Option<SelectedMessage> {
         let waiting = self.session.waiting();
         let next_arrival = self.session.director()?.next_arrival();
         let last_index = waiting.len().checked_sub(1)?;
@@ -140,7 +147,8 @@ impl Lab {
                 waiting.iter().position(|message| Some(message.sent) == next_arrival).unwrap_or(0)
             }
         };
-        Some((index, waiting[index], self.pattern_naming(&waiting, index)))
+        let pattern = self.pattern_naming(&waiting, index);
+        Some(SelectedMessage { index, message: waiting[index], pattern })
     }
 
     /// Returns the pattern that matches only the waiting message at `index`.

@@ -49,6 +49,7 @@ use follower::Follower;
 pub use inject_heal_seek::PlaybackBounds;
 pub(super) use inject_heal_seek::new_branch_message;
 pub(super) use lab_experiments::NO_TOUR;
+pub(super) use manual::SelectedMessage;
 use playback_speed::PlaybackSpeed;
 use remedy_search::RemedySearch;
 use status_line::StatusLine;

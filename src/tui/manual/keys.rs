@@ -5,6 +5,7 @@ use ratatui::layout::Rect;
 use crate::lab::text::message_fields;
 use crate::lab::text::values::ValueNames;
 use crate::tui::lab::Lab;
+use crate::tui::lab::SelectedMessage;
 use crate::tui::screen_context::{Context, manual_offers};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;
@@ -23,10 +24,12 @@ pub(super) fn height(lab: &Lab, width: u16) -> u16 {
 
 /// Draws the selected message's name and ends, and then all its fields.
 fn draw_message(lab: &Lab, at: Rect, canvas: &mut Canvas<'_>) {
-    let Some((_, it, pattern)) = lab.selected_message() else { return };
-    let (session, name) = (lab.session(), format!(" {} {} → {} ", pattern.name, it.from, it.to));
-    let carried = session.carried_name(it.sent);
-    let fields = message_fields::all(&it.detail, carried.as_deref(), &ValueNames::of_run(session));
+    let Some(SelectedMessage { message, pattern, .. }) = lab.selected_message() else { return };
+    let (session, name) =
+        (lab.session(), format!(" {} {} → {} ", pattern.name, message.from, message.to));
+    let carried = session.carried_name(message.sent);
+    let fields =
+        message_fields::all(&message.detail, carried.as_deref(), &ValueNames::of_run(session));
     canvas.line(
         at,
         &[(StyleRole::Selection, name), (StyleRole::Text, format!(" {}", fields.join(", ")))],

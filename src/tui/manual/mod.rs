@@ -32,7 +32,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the index in `Session::waiting` of the message that the keys act on.
 fn selected(lab: &Lab) -> Option<usize> {
-    lab.selected_message().filter(|_| !lab.follows_script()).map(|(index, ..)| index)
+    lab.selected_message().filter(|_| !lab.follows_script()).map(|selected| selected.index)
 }
 
 fn draw_header(lab: &Lab, area: Rect, canvas: &mut Canvas<'_>) {

@@ -256,8 +256,8 @@ pub(super) fn has_timer(context: &Context<'_>) -> Result<(), Text> {
 }
 
 fn selected_message(context: &Context<'_>) -> Result<Waiting, Text> {
-    let (_, message, _) = manual_run(context)?.selected_message().ok_or(NO_MESSAGE)?;
-    Ok(message)
+    let selected = manual_run(context)?.selected_message().ok_or(NO_MESSAGE)?;
+    Ok(selected.message)
 }
 
 pub(super) fn has_message(context: &Context<'_>) -> Result<(), Text> {

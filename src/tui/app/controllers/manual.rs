@@ -9,6 +9,7 @@ use crate::tui::app::state::State;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::Command;
 use crate::tui::lab::Lab;
+use crate::tui::lab::SelectedMessage;
 use crate::tui::screen_context::manual_offers::NO_MESSAGE;
 use crate::tui::screen_context::{builtin_content, manual_offers};
 use crate::tui::views::view_inputs::Selection;
@@ -153,7 +154,7 @@ fn finish_work(lab: &mut Lab) -> Result<(), String> {
 }
 
 fn select_message(lab: &mut Lab, command: Command) -> Result<(), String> {
-    let (index, ..) = lab.selected_message().ok_or(NO_MESSAGE)?;
+    let index = lab.selected_message().ok_or(NO_MESSAGE)?.index;
     let new_index = if command == Command::UP { index.saturating_sub(1) } else { index + 1 };
     lab.manual.selected = Some(new_index);
     lab.manual.scroll = 0;
@@ -207,7 +208,7 @@ fn send_request(lab: &mut Lab, command: Command) -> Result<(), String> {
 }
 
 fn act_on_message(lab: &mut Lab, command: Command) -> Result<(), String> {
-    let (_, message, pattern) = lab.selected_message().ok_or(NO_MESSAGE)?;
+    let SelectedMessage { message, pattern, .. } = lab.selected_message().ok_or(NO_MESSAGE)?;
     let arrives_next = !message.is_held
         && lab
             .session()

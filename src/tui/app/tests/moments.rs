@@ -128,13 +128,15 @@ fn a_message_has_one_name_and_can_be_chosen_on_the_stage() {
     let mut run = Run::open("steady", 1, &mut tally);
     run.state.open_or_report(builtin_content::named("raft-split-vote"));
     run.press("!.");
-    let name = run.lab().selected_message().expect("a message").2.name;
+    let name = run.lab().selected_message().expect("a message").pattern.name;
     for size in SIZES {
         assert!(run.screen(size).matches(&name).count() >= 2, "{}", run.screen(size));
     }
     run.press("c");
     assert!(run.screen((80, 24)).contains("► "), "{}", run.screen((80, 24)));
-    let selected = |run: &mut Run<'_>| run.lab().selected_message().map(|it| it.2.to_string());
+    let selected = |run: &mut Run<'_>| {
+        run.lab().selected_message().map(|selected| selected.pattern.to_string())
+    };
     let before = selected(&mut run);
     run.click("RequestVote, term 1");
     let after = selected(&mut run).expect("a message is waiting");
