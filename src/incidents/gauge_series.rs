@@ -95,7 +95,7 @@ impl GaugeReader<'_> {
         self.counts(&|sample| read(&sample.services[index]))
     }
 
-    /// Reads a ratio from a service in every sample, and averages it over the gauge's window.
+    /// Divides two counts of a service, each summed over the gauge's window.
     fn ratios(&self, service: &str, read: &dyn Fn(&Service) -> Ratio) -> Vec<f64> {
         self.ratios_over(self.gauge.over, service, read)
     }

@@ -35,7 +35,7 @@ pub struct Playhead {
     /// The sample that is shown.
     pub at: usize,
     /// How many steps of the timeline have been told. Several can share a sample.
-    pub told: usize,
+    pub steps_told: usize,
     /// How many sentences have followed the latest step, or the opening.
     asides: usize,
     is_opening: bool,
@@ -60,7 +60,7 @@ fn stops(run: &IncidentRun, is_whole: bool) -> Vec<Playhead> {
         let sentences = 1 + incident.step(step).meanwhile.len();
         for asides in 0..sentences {
             let at = from + (to - from) * asides / sentences;
-            stops.push(Playhead { at, told: index + 1, asides, ..Playhead::default() });
+            stops.push(Playhead { at, steps_told: index + 1, asides, ..Playhead::default() });
         }
     }
 
@@ -81,7 +81,7 @@ impl Playhead {
     pub fn opening(run: &IncidentRun, at: usize, text: &str) -> Playhead {
         Playhead {
             at: at.saturating_sub(1),
-            told: run.timeline().iter().filter(|event| event.sample < at).count(),
+            steps_told: run.timeline().iter().filter(|event| event.sample < at).count(),
             is_opening: true,
             wait_us: reading_us(text),
             ..Playhead::default()
@@ -97,7 +97,7 @@ impl Playhead {
 
     /// Returns a key that orders the story's sentences.
     const fn position(self) -> (usize, usize) {
-        (self.told, self.asides)
+        (self.steps_told, self.asides)
     }
 
     pub fn next(self, run: &IncidentRun, is_whole: bool) -> Option<Playhead> {
@@ -138,7 +138,7 @@ impl Playhead {
 
     /// Returns the index of the step that was told last.
     fn latest_step(self, run: &IncidentRun) -> Option<usize> {
-        let index = self.told.checked_sub(1)?;
+        let index = self.steps_told.checked_sub(1)?;
         run.timeline().get(index).map(|event| event.step)
     }
 

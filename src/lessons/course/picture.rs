@@ -256,6 +256,7 @@ impl Line {
             Cell::Votes { have, .. } => have.to_string(),
             Cell::Log(entries) => entries
                 .iter()
+                // `None` marks an entry that only other nodes have.
                 .filter(|(_, is_committed)| is_committed.is_some())
                 .count()
                 .to_string(),

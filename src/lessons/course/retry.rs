@@ -92,7 +92,8 @@ fn to_beat(step: &LessonStep) -> Option<Beat> {
     })
 }
 
-/// One order for all learners would favour some position, so it depends on their answers.
+/// Returns the seed for the order of the options. One order for all learners would favour some
+/// position, so it depends on their answers.
 fn shuffle_seed(progress: &LessonProgress) -> u64 {
     let choices = progress.answers.values().filter_map(|answer| answer.choice);
     choices.fold(progress.retry_count() as u64, |seed, choice| mix(seed) ^ choice as u64)

@@ -171,7 +171,7 @@ impl CourseLesson {
 }
 
 impl Run {
-    /// Starts a run with the clock stopped.
+    /// Starts a run. Its clock is stopped, unless it is a service graph.
     fn new(lesson: &CourseLesson, step: &Step, variant: &Variant, meter: &Meter) -> Run {
         let scenario = scenario(lesson, step, variant).expect("reading the lesson has tried this");
         let seed = step.seed.unwrap_or(lesson.seed);
@@ -425,7 +425,7 @@ impl Run {
 }
 
 impl Runs {
-    /// Starts a run for each variant, with the clock stopped, and plays the step's setup unseen.
+    /// Starts a run for each variant, and plays the step's setup unseen.
     pub fn start(
         lesson: &CourseLesson,
         step: &Step,

@@ -330,7 +330,7 @@ impl CourseLesson {
         check_unique_names(self)
     }
 
-    /// A chain belongs to a run, so it stays for as long as that is drawn.
+    /// Copies a step's chain to the next, if that continues and draws the same run.
     fn inherit_chains(&mut self) {
         for index in 1..self.steps.len() {
             let step = &self.steps[index];

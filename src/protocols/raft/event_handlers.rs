@@ -215,7 +215,7 @@ impl<'a> Step<'a> {
     pub fn set_role(&mut self, role: Role) {
         self.state.role = role;
         let reported_role = self.raft.role(self.state);
-        self.state.said = reported_role;
+        self.state.set_reported_role(reported_role);
         self.out.note(ProtocolEvent::Role { role: reported_role, epoch: self.state.term });
     }
 

@@ -407,8 +407,9 @@ impl Protocol for Raft {
         let mut state = State::new(me, disk.cloned().unwrap_or_default());
         // Report the initial role to the trace. A node always boots as a follower (§5.2), but is
         // shown as a `Listener` if it is not a voting member.
-        state.said = self.role(&state);
-        out.note(ProtocolEvent::Role { role: state.reported_role(), epoch: state.term });
+        let role = self.role(&state);
+        state.set_reported_role(role);
+        out.note(ProtocolEvent::Role { role, epoch: state.term });
 
         let is_first_leader = state.term == 0 && self.spec.first_leader == Some(Address::Node(me));
         let timeout = if is_first_leader {

@@ -207,6 +207,10 @@ impl State {
         self.said
     }
 
+    pub(super) const fn set_reported_role(&mut self, role: Role) {
+        self.said = role;
+    }
+
     /// Returns the events of this node's votes, which are reported once each vote is durable.
     pub(super) const fn deferred_votes(&mut self) -> &mut DeferredEvents {
         &mut self.unsaid

@@ -7,7 +7,7 @@
 mod apply_effects;
 mod causality;
 pub(crate) mod director;
-mod draws;
+pub(crate) mod draws;
 pub(crate) mod faults;
 pub(crate) mod host;
 pub(crate) mod node_states;

@@ -32,15 +32,17 @@ impl Kernel {
             PendingEvent::ClientTimer { client, timer } => {
                 self.fire_client_timer(client, timer, sink);
             }
-
             PendingEvent::WorkDone { node, worker, incarnation } => {
                 self.finish_work(node, worker, incarnation, sink);
             }
             PendingEvent::Timer { node, timer } => {
                 let is_due = self.check_timer_entry(node, timer);
-                if is_due && self.is_free(node) {
+                if !is_due {
+                    return;
+                }
+                if self.is_free(node) {
                     self.fire_timer(node, timer, sink);
-                } else if is_due {
+                } else {
                     self.dispatch_or_defer(PendingEvent::Timer { node, timer }, sink);
                 }
             }

@@ -12,6 +12,7 @@ use super::node_runtime_state::{ArmedTimer, INBOX_MAX, Node, ProcessState};
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::kernel::Kernel;
+use crate::sim::kernel::draws;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
 use crate::sim::protocol::trace_events::ProtocolEvent;
 use crate::sim::rng::{Identity, mix};
@@ -379,7 +380,11 @@ impl Kernel {
         // pending disk writes.
         let answer = Payload::Response(call, Outcome::Busy);
         let because = || Causes::from_slice(&[CausalParent::Of(shed)]);
-        self.transmit(Envelope::new(me, from, answer, identity.child(9)), &because, sink);
+        self.transmit(
+            Envelope::new(me, from, answer, identity.child(draws::BUSY_RESPONSE)),
+            &because,
+            sink,
+        );
     }
 
     fn report_overload(

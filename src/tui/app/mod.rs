@@ -164,7 +164,7 @@ fn offer_to_screen(state: &mut State, command: Command) -> bool {
         return false;
     };
     if let Some(requests) = response {
-        state.serve(requests);
+        state.handle_requests(requests);
         return true;
     }
     if !command.is_global() {
@@ -175,7 +175,7 @@ fn offer_to_screen(state: &mut State, command: Command) -> bool {
     // A global command closes a dialog, unless it only opens something over it.
     let is_dialog = state.app().top().is_some_and(Screen::is_dialog);
     if is_dialog && !matches!(command, Command::HELP | Command::PALETTE) {
-        state.serve(vec![Request::Close]);
+        state.handle_requests(vec![Request::Close]);
     }
     false
 }
@@ -186,9 +186,7 @@ fn offer_to_incident(state: &mut State, command: Command) -> bool {
     let size = state.screen_size();
     let Some(lab) = &mut state.lab else { return false };
     match incident::handle_action(lab, &state.theme, size, action) {
-        incident::Handled::No => {
-            controllers::open_explanation::jump_to_steepest_rise(state, action)
-        }
+        incident::Handled::No => controllers::open_explanation::handle_jump_key(state, action),
         incident::Handled::Yes(message) => {
             if let Some(message) = message {
                 state.say(message);
@@ -281,7 +279,7 @@ fn advance(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> boo
     state.with_screen(|screen, context| screen.play(real_us, context));
     controllers::navigate_talk::play_slide(state, real_us);
     let requests = state.with_screen(|screen, context| screen.work(context, out_of_time));
-    state.serve(requests.unwrap_or_default());
+    state.handle_requests(requests.unwrap_or_default());
 
     // In an exercise, hold the run still while a prompt or the glossary is open: the learner needs
     // time to read it, and some tasks depend on timing.
@@ -309,9 +307,9 @@ fn advance_run(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() ->
         stop_remedy_search(lab);
     }
 
-    let was_exercise_running = lab.leading_lesson().is_some_and(LessonController::runs);
+    let was_exercise_running = lab.leading_exercise().is_some_and(LessonController::runs);
     lab.tick(real_us, out_of_time);
-    let is_exercise_running = lab.leading_lesson().is_some_and(LessonController::runs);
+    let is_exercise_running = lab.leading_exercise().is_some_and(LessonController::runs);
     if reduced_motion && let Some(player) = lab.incident.shown_mut() {
         player.trip_us = None;
     }

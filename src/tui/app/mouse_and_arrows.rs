@@ -77,7 +77,7 @@ fn click_front(state: &mut State, row: Option<usize>, at: Position) {
         (Some(_), ..) => state.close_overlay(),
         (None, Front::Screen(_), row) => {
             let requests = state.with_screen(|screen, context| screen.click(row, context));
-            state.serve(requests.unwrap_or_default());
+            state.handle_requests(requests.unwrap_or_default());
         }
         (None, Front::Home, Some(row)) => {
             state.home.selected = row;
@@ -175,7 +175,7 @@ fn moves_by_number(lab: &Lab, direction: Arrow) -> bool {
         return false;
     }
     // A lesson's diagrams lay nodes out in various ways.
-    if lab.leading_lesson().is_some() {
+    if lab.leading_exercise().is_some() {
         return true;
     }
     // On the overview of a cluster, this lets left and right reach every node.

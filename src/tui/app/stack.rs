@@ -198,7 +198,7 @@ impl State {
     }
 
     /// Carries out what the screen that is shown has asked for.
-    pub(super) fn serve(&mut self, requests: Vec<Request>) {
+    pub(super) fn handle_requests(&mut self, requests: Vec<Request>) {
         let replaces_run =
             requests.iter().any(|request| matches!(request, Request::Open(_) | Request::Run(_)));
         if replaces_run {

@@ -278,7 +278,7 @@ impl State {
 
         // A restart keeps the homework.
         if lab.homework.is_none()
-            && let Some(previous) = self.visible_lab()
+            && let Some(previous) = self.shown_lab_ref()
             && previous.session().scenario() == lab.session().scenario()
         {
             lab.homework.clone_from(&previous.homework);
@@ -333,7 +333,7 @@ impl State {
     }
 
     /// Like `shown_lab`, but read-only.
-    fn visible_lab(&self) -> Option<&Lab> {
+    pub(super) fn shown_lab_ref(&self) -> Option<&Lab> {
         if self.is_in_lab() { self.lab.as_deref() } else { None }
     }
 
@@ -357,7 +357,7 @@ impl State {
 
     /// Returns whether anything on the screen advances without user input.
     fn is_playing(&self) -> bool {
-        self.visible_lab().is_some_and(Lab::is_busy)
+        self.shown_lab_ref().is_some_and(Lab::is_busy)
             || self.screen().is_some_and(Screen::is_playing)
             || self.is_showcase_playing()
             || self.presenter().is_some_and(|presenter| presenter.played_us.is_some())
@@ -370,7 +370,7 @@ impl State {
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is
     /// animated then, so a frame can spend longer on the computation.
     pub fn only_asks(&self) -> bool {
-        let is_run_paused = self.visible_lab().is_some_and(|lab| !lab.running);
+        let is_run_paused = self.shown_lab_ref().is_some_and(|lab| !lab.running);
         self.is_computing() || (is_run_paused && self.is_busy())
     }
 
@@ -392,7 +392,7 @@ impl State {
 
     /// Decides which screen is in front.
     pub(crate) fn front(&self) -> Front<'_> {
-        match (self.base_overlay(), self.screen(), self.visible_lab()) {
+        match (self.base_overlay(), self.screen(), self.shown_lab_ref()) {
             (Some(Overlay::Board(board)), ..) => Front::Board(board),
             (Some(Overlay::Why), _, Some(lab)) => Front::Explanation(lab),
             (_, Some(screen), _) => Front::Screen(screen),

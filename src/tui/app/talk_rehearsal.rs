@@ -236,7 +236,7 @@ fn shown_headline(state: &State, stop: TalkPosition) -> String {
 
 /// Presses random keys, to simulate audience questions. `salt` is the seed.
 pub fn try_things(state: &mut State, salt: u64) {
-    let saved_talk = state.presenter().map(SavedTalk::of);
+    let saved_talk = state.presenter().map(TalkSnapshot::of);
     let saved_options = state.options.clone();
     let saved_theme = state.theme.clone();
 
@@ -271,16 +271,16 @@ fn random_key(salt: u64, number: u64) -> Code {
 }
 
 /// The open talk, as it was before the random keys.
-struct SavedTalk {
+struct TalkSnapshot {
     name: String,
     talk: Talk,
     stop: TalkPosition,
     votes: BTreeMap<String, Votes>,
 }
 
-impl SavedTalk {
-    fn of(presenter: &Presenter) -> SavedTalk {
-        SavedTalk {
+impl TalkSnapshot {
+    fn of(presenter: &Presenter) -> TalkSnapshot {
+        TalkSnapshot {
             name: presenter.name.clone(),
             talk: presenter.talk.clone(),
             stop: presenter.stop,

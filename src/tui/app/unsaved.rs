@@ -95,7 +95,7 @@ pub(super) fn answer(state: &mut State, action: Action, key: Key) {
 fn show_unsaved_run(state: &mut State) {
     state.place = OpenScreen::Lab;
     if state.screen().is_some_and(Screen::is_dialog) {
-        state.serve(vec![Request::Close]);
+        state.handle_requests(vec![Request::Close]);
     }
 
     // If the unsaved run is one that the open run has replaced, go back to it.

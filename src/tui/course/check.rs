@@ -65,27 +65,27 @@ fn check_page(
     (width, height): (u16, u16),
 ) -> Option<Problem> {
     let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
-    let shortfall = page::draw(screen, context, buf.area, &mut buf, &mut Drawn::default());
+    let shown = page::draw(screen, context, buf.area, &mut buf, &mut Drawn::default());
     let warning = |message: &str, expected: &str| {
         Some(Problem::at(&[], format!("at {width}x{height}, {message}"), expected))
     };
 
-    if shortfall.overflows || text_in(&buf, buf.area).concat().contains('…') {
+    if shown.overflows || text_in(&buf, buf.area).concat().contains('…') {
         return warning(
             "this does not fit on the screen",
             "a smaller cast, or shorter names and choices",
         );
     }
-    if let Some(target) = shortfall.missing.first() {
+    if let Some(target) = shown.missing.first() {
         return warning(
             &format!("this points at `{target}`, which is not on the screen"),
             "a smaller cast, another view, or the text that the picture has",
         );
     }
-    if shortfall.has_hidden_message {
+    if shown.has_hidden_message {
         return warning("a message has no room for its label", "`view: Sequence`");
     }
-    if let Some(term) = unknown_term(&text_in(&buf, shortfall.picture), known) {
+    if let Some(term) = unknown_term(&text_in(&buf, shown.picture), known) {
         return warning(
             &format!("the picture shows the term \"{term}\" before it is introduced"),
             "the term in bold, in this beat or before",

@@ -157,7 +157,9 @@ fn paragraphs(screen: &LessonScreen) -> Vec<Paragraph> {
         lesson.takeaway.as_ref().map(|takeaway| Paragraph::new("Remember", takeaway)),
         Paragraph::unless_empty("Terms", lesson.terms().join(", ")),
         Paragraph::unless_empty("Try it", numbered_offers(lesson).join("\n")),
-        screen.exercise().map(|exercise| Paragraph::new("Practice", ending::practice(exercise))),
+        screen
+            .offered_practice()
+            .map(|exercise| Paragraph::new("Practice", ending::practice(exercise))),
         incident.map(|incident| Paragraph::new("Real outage", &incident.title)),
         next_lesson.map(|label| Paragraph::new("Next", english::capitalised(&label))),
         Some(Paragraph::new(SOURCES, lesson.sources.join("\n"))),

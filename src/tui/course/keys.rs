@@ -67,7 +67,7 @@ impl LessonScreen {
         lessons::task_after(&self.name)
     }
 
-    pub(super) fn exercise(&self) -> Option<Exercise> {
+    pub(super) fn offered_practice(&self) -> Option<Exercise> {
         lessons::exercise_after(&self.name)
     }
 
@@ -78,22 +78,34 @@ impl LessonScreen {
     }
 
     fn perform_at_end(&mut self, command: Command, context: &Context<'_>) -> Option<Vec<Request>> {
-        match command {
-            Command::OPEN if !self.player.passes() => self.begin_retry(),
-            Command::OPEN | Command::Skip => return Some(self.open_what_follows(command)),
-            Command::RestartStep => self.restart(),
-            Command::Practise if self.exercise().is_some() => {
-                return Some(vec![Request::Practise(self.name.clone())]);
+        let requests = match command {
+            Command::OPEN if !self.player.passes() => {
+                self.begin_retry();
+                Vec::new()
+            }
+            Command::OPEN | Command::Skip => self.open_what_follows(command),
+            Command::RestartStep => {
+                self.restart();
+                Vec::new()
+            }
+            Command::Practise if self.offered_practice().is_some() => {
+                vec![Request::Practise(self.name.clone())]
             }
             Command::OpenIncident => {
                 let incident = self.player.lesson.incident.as_ref()?;
-                return Some(open_or_explain(builtin_content::open_incident(incident)));
+                open_or_explain(builtin_content::open_incident(incident))
             }
-            Command::UP => self.scroll_by(-1, context),
-            Command::DOWN => self.scroll_by(1, context),
-            _ => return self.open_numbered_offer(number_key_index(command)?),
-        }
-        Some(Vec::new())
+            Command::UP => {
+                self.scroll_by(-1, context);
+                Vec::new()
+            }
+            Command::DOWN => {
+                self.scroll_by(1, context);
+                Vec::new()
+            }
+            _ => self.open_numbered_offer(number_key_index(command)?)?,
+        };
+        Some(requests)
     }
 
     /// Leaves the last page for the task, the next stop of the 30-minute path or the next lesson.
@@ -254,7 +266,7 @@ impl LessonScreen {
             let description = "Opens an exercise or a textbook moment.";
             offers.push(Offer::new(number_keys, "try it", description));
         }
-        if self.exercise().is_some() {
+        if self.offered_practice().is_some() {
             offers.push(Offer::of(Command::Practise, "practise"));
         }
         if lesson.incident.is_some() {

@@ -242,20 +242,19 @@ pub(super) fn draw(
     let (intro_area, below_intro) = split_top(body, reserved.above + 1);
 
     // The picture is drawn first, because it decides the colours of the words that point at it.
-    let mut shortfall = Shortfall::default();
+    let mut shown = Shortfall::default();
     let mut picture_rows = 0;
     if !player.step().cast.is_empty() {
         let height = below_intro.height.saturating_sub(reserved.beneath);
         canvas.area = Rect { height, ..below_intro };
         let pointing = reply.as_ref().map_or(&text.phrase, |reply| &reply.phrase);
-        shortfall = draw_picture(screen, pointing, context, &mut canvas);
-        picture_rows = shortfall.height.min(canvas.area.height) + 1;
+        shown = draw_picture(screen, pointing, context, &mut canvas);
+        picture_rows = shown.height.min(canvas.area.height) + 1;
     }
     canvas.area = body;
 
     let (_, below_picture) = split_top(below_intro, picture_rows);
-    let choices_area =
-        layout.draw_text(&text, &shortfall.inks, intro_area, below_picture, &mut canvas);
+    let choices_area = layout.draw_text(&text, &shown.inks, intro_area, below_picture, &mut canvas);
     let choices = choices::current(screen, page.width);
     drawn.rows.extend(choices.places(choices_area));
     let below_choices = draw_rows(&choices.rows, choices_area, &mut canvas);
@@ -264,8 +263,8 @@ pub(super) fn draw(
         && screen.played_us.is_none()
     {
         let (_, reply_area) = split_top(below_choices, layout.gap());
-        let rows = layout.reply(&reply.phrase, reply.is_right, &shortfall.inks);
+        let rows = layout.reply(&reply.phrase, reply.is_right, &shown.inks);
         draw_rows(&rows, reply_area, &mut canvas);
     }
-    shortfall
+    shown
 }

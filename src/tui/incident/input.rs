@@ -93,7 +93,7 @@ fn refusal(
     snapshot: &Snapshot,
     action: Action,
 ) -> Option<&'static str> {
-    let is_led_by_lesson = lab.leading_lesson().is_some();
+    let is_led_by_lesson = lab.leading_exercise().is_some();
     match action {
         Action::Why | Action::Observe | Action::Details | Action::Compare if is_led_by_lesson => {
             Some("This would give the answers away. Press F for the lab.")
@@ -113,7 +113,7 @@ fn refusal(
 
 /// Handles an action that opens, closes or scrolls a page, or changes what is selected.
 fn handle_page_action(lab: &mut Lab, snapshot: &Snapshot, action: Action) -> Handled {
-    let is_led_by_lesson = lab.leading_lesson().is_some();
+    let is_led_by_lesson = lab.leading_exercise().is_some();
     let user_controls_time = lab.user_controls_time();
     let Some(player) = lab.incident.shown_mut() else { return Handled::No };
     match action {
@@ -270,8 +270,8 @@ fn run_chosen_what_ifs(lab: &mut Lab) -> Option<String> {
     None
 }
 
-/// Lists the ticked what-ifs. Unless the user has changed the ticks from those of the current run,
-/// the one under the cursor counts too.
+/// Lists the ticked what-ifs. The one under the cursor counts too if none is ticked, or if the ticks
+/// are those of the current run.
 fn chosen_what_ifs(player: &IncidentPlayer) -> Vec<usize> {
     let WhatIfMenu { cursor, ticked } = &player.menu;
     let applied = player.applied_what_ifs().unwrap_or_default();

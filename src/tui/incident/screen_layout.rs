@@ -91,7 +91,7 @@ pub(super) fn step_samples(run: &IncidentRun) -> BTreeSet<usize> {
 impl<'a> View<'a> {
     pub fn of(player: &'a IncidentPlayer, lab: &'a Lab) -> View<'a> {
         let incident = player.incident;
-        let known_run = player.known(lab.session());
+        let known_run = player.known_run(lab.session());
         let now = lab.shown_sample().min(known_run.current_sample());
 
         let mut stops = BTreeSet::new();
@@ -110,7 +110,7 @@ impl<'a> View<'a> {
         let user_faults =
             if player.compared_what_ifs.is_empty() { user_faults::list(lab) } else { Vec::new() };
         let is_story = lab.user_controls_time() && user_faults.is_empty();
-        let steps_told = if is_story { player.playhead.told } else { usize::MAX };
+        let steps_told = if is_story { player.playhead.steps_told } else { usize::MAX };
         View {
             incident,
             player,
@@ -134,7 +134,7 @@ impl<'a> View<'a> {
     pub fn visible_events(&self) -> Vec<Occurrence> {
         let mut steps = self.measurements.timeline();
         if self.lab.user_controls_time() && self.user_faults.is_empty() {
-            steps.truncate(self.player.playhead.told);
+            steps.truncate(self.player.playhead.steps_told);
         }
         steps.retain(|event| self.visibility(event.step) != Visibility::Hidden);
         steps
@@ -505,7 +505,7 @@ impl<'a> RowBudget<'a> {
         self.left.saturating_sub(self.gap)
     }
 
-    /// Sets rows aside for a section that is not text, if it fits.
+    /// Sets rows aside for a section and its gap, if the section fits.
     const fn reserve(&mut self, rows: usize) {
         if rows <= self.room() {
             self.left -= rows + self.gap;

@@ -155,7 +155,7 @@ impl<'a> Block<'a> {
 /// Lays out the sentence, the map and the classes so far. Each is as tall as it will ever be.
 fn story_blocks<'a>(view: &'a View<'_>, theme: &'a Theme, width: u16) -> Vec<Block<'a>> {
     let session = view.lab.session();
-    let run = view.player.known(session);
+    let run = view.player.known_run(session);
     let line = view.player.playhead.line(&run, view.player.is_whole(session));
 
     let mut blocks =

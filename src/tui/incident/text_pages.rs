@@ -22,7 +22,7 @@ const LABEL_WIDTH: usize = 14;
 
 const MENU_INDENT: usize = 8;
 
-type StyledLine = (StyleRole, String);
+type StyledText = (StyleRole, String);
 
 struct PageBuilder<'a> {
     theme: &'a Theme,
@@ -56,7 +56,7 @@ impl<'a> PageBuilder<'a> {
     }
 
     /// Adds two columns of lines. The second begins at the column `split`.
-    fn side_by_side(&mut self, left: &[StyledLine], right: &[StyledLine], split: usize) {
+    fn side_by_side(&mut self, left: &[StyledText], right: &[StyledText], split: usize) {
         for line in 0..left.len().max(right.len()) {
             let mut row = Row::new(self.theme);
             if let Some((style, text)) = left.get(line) {
@@ -318,7 +318,7 @@ fn add_external_account(view: &View<'_>, page: &mut PageBuilder<'_>) {
     }
 }
 
-fn styled_lines(style: StyleRole, text: &str, width: usize) -> Vec<StyledLine> {
+fn styled_lines(style: StyleRole, text: &str, width: usize) -> Vec<StyledText> {
     wrapped(text, width).into_iter().map(|line| (style, line)).collect()
 }
 
@@ -401,8 +401,12 @@ pub(super) fn metrics_table<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -
         return Vec::new();
     }
     let table = metrics_cells(view);
-    let label_width = table.iter().map(|[(_, label), ..]| label.width()).fold(0, usize::max);
-    let value_width = table.iter().map(|[_, (_, value), _]| value.width()).fold(12, usize::max);
+    let widest = |column: usize| {
+        let cells = table.iter().map(|row| &row[column]);
+        cells.map(|(_, text)| text.width()).max().unwrap_or(0)
+    };
+    let label_width = widest(0);
+    let value_width = widest(1).max(12);
     let columns = [0, label_width + 2, label_width + 2 + value_width + 2];
 
     let mut rows = Vec::new();
@@ -419,7 +423,7 @@ pub(super) fn metrics_table<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -
 }
 
 /// Returns the headings of the table of metrics, and then each figure's label and two values.
-fn metrics_cells(view: &View<'_>) -> Vec<[StyledLine; 3]> {
+fn metrics_cells(view: &View<'_>) -> Vec<[StyledText; 3]> {
     let run = &view.measurements;
     let title = if run.is_over() { "SUMMARY" } else { "SO FAR" };
     let [left, right] =

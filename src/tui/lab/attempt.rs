@@ -195,7 +195,7 @@ impl Lab {
     }
 
     fn record_frames(&mut self) {
-        let Some(exercise) = self.leading_lesson() else { return };
+        let Some(exercise) = self.leading_exercise() else { return };
         if !exercise.is_first_task() {
             return;
         }

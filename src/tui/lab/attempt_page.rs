@@ -80,7 +80,7 @@ impl Lab {
     pub(super) fn effect_of_attempt(&self) -> String {
         let run = Assessment::with_scene(&self.session, &self.scene);
         let Some(latest) = run.faults.last() else { return String::new() };
-        if self.leading_lesson().is_some_and(LessonController::is_first_task) {
+        if self.leading_exercise().is_some_and(LessonController::is_first_task) {
             return String::new();
         }
 

@@ -82,7 +82,7 @@ impl Lab {
         let change = Change::Setting(text.to_owned());
         self.open_comparison(&RunVariant::Named(long_name.clone(), change))?;
 
-        self.compared.own_names = description.unchanged_run_names;
+        self.compared.this_run_names = description.unchanged_run_names;
         self.compared.other_names = vec![long_name, short_name];
         self.compared.dial = Dial::of(text);
         self.details = false;
@@ -124,15 +124,15 @@ impl Lab {
         let last_sentence =
             original.commands().iter().rfind(|(_, command)| command.sentence().is_some());
         if let Some((sentence_at, _)) = last_sentence {
-            let start = if self.is_stopped() { original.clock() } else { *sentence_at };
+            let start = if self.is_in_manual_mode() { original.clock() } else { *sentence_at };
             session.advance_to(start, u64::MAX);
         }
 
         let mut lab = Lab::new(session, self.name.clone());
-        lab.running = !lab.is_stopped();
+        lab.running = !lab.is_in_manual_mode();
         lab.lineage.scenario = self.changed_scenario_for_restart(fix);
         if !original.scenario().is_scripted()
-            && !lab.is_stopped()
+            && !lab.is_in_manual_mode()
             && let Some(cause) = self.first_cause()
         {
             let before_cause = Instant(cause.at.0.saturating_sub(LEAD.0));

@@ -55,7 +55,7 @@ impl Lab {
     /// Returns whether the view of service levels (success rate, latency and SLO) can be opened. It
     /// needs the plain overview of one run: no incident, comparison, point of view or lesson.
     pub(crate) fn can_show_service_levels(&self) -> bool {
-        let in_lesson = self.leading_lesson().is_some();
+        let in_lesson = self.leading_exercise().is_some();
         self.incident.shown().is_none()
             && !self.is_comparing()
             && self.viewpoint().is_none()
@@ -139,7 +139,7 @@ pub(crate) fn draw(
 ) -> Vec<KeySpot> {
     if let Some(comparison) = lab.comparison() {
         let caption = &comparison_caption(lab, &run, comparison);
-        let name = fitting_name(&lab.compared.own_names, area).unwrap_or("this run");
+        let name = fitting_name(&lab.compared.this_run_names, area).unwrap_or("this run");
         let other_name = fitting_name(&lab.compared.other_names, area).unwrap_or(&comparison.name);
         let other_run = RunSnapshot::new(other_name, &comparison.twin.session);
         let lanes = &[Lane { name, moment: run }, other_run.lane()];
@@ -150,8 +150,8 @@ pub(crate) fn draw(
     let slide = controls.card.as_ref();
     if let Some(observer) = lab.current_observer() {
         observer_view::whole(run, observer, options, controls, area, buf, hits);
-    } else if slide.is_some_and(shows_run) && !lab.beside.others.is_empty() {
-        draw_talk_runs(&lab.beside, run, options, controls, area, buf, hits);
+    } else if slide.is_some_and(shows_run) && !lab.talk_runs.others.is_empty() {
+        draw_talk_runs(&lab.talk_runs, run, options, controls, area, buf, hits);
     } else if slide.is_some_and(|card| card.page.is_some()) {
         talk_slides::draw(&run, options, controls, area, buf, hits);
     } else {
@@ -219,7 +219,7 @@ fn draw_talk_runs(
 ) {
     let other_runs: Vec<RunSnapshot<'_>> =
         talk_runs.others.iter().map(|(name, session)| RunSnapshot::new(name, session)).collect();
-    let main_lane = Lane { name: &talk_runs.own_label, moment: run };
+    let main_lane = Lane { name: &talk_runs.main_label, moment: run };
     let lanes: Vec<Lane<'_>> =
         std::iter::once(main_lane).chain(other_runs.iter().map(RunSnapshot::lane)).collect();
     side_by_side::draw_with_caption(&lanes, options, controls, area, buf, hits);

@@ -40,7 +40,7 @@ pub(super) struct Stride {
 
 impl Lab {
     fn clock_owner(&self) -> ClockOwner {
-        if self.is_stopped() {
+        if self.is_in_manual_mode() {
             return ClockOwner::Manual;
         }
         let is_guided = !self.sets_own_pace();

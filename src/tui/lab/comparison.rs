@@ -36,7 +36,7 @@ pub(in crate::tui) struct Compared {
     /// How the other run differs, unless it only lacks a fault.
     pub change: Option<Change>,
     /// Names for this run that give its values of the typed settings, longest first.
-    pub own_names: Vec<String>,
+    pub this_run_names: Vec<String>,
     /// The same for the other run.
     pub other_names: Vec<String>,
     /// The number that the user can nudge.

@@ -140,7 +140,7 @@ impl LessonController {
 impl Lab {
     /// Returns the first finding of the first property that the task's goal names and the run violates.
     fn goal_finding(&self) -> Option<&Finding> {
-        let (_, task) = self.leading_lesson()?.course_task()?;
+        let (_, task) = self.leading_exercise()?.course_task()?;
         let mut parts = vec![&task.goal];
         while let Some(part) = parts.pop() {
             parts.extend(part.parts().iter().rev());
@@ -156,7 +156,7 @@ impl Lab {
     /// Selects the finding that has met the goal, unless the steps that the lab has told lead to it.
     pub(crate) fn select_goal_finding(&mut self) {
         let Some(finding) = self.goal_finding() else { return };
-        let is_first_task = self.leading_lesson().is_some_and(LessonController::is_first_task);
+        let is_first_task = self.leading_exercise().is_some_and(LessonController::is_first_task);
         // The steps of an overload end before it has outlasted its fault.
         let is_metastable = properties::is(finding, &[&metastable::KIND]);
         let has_steps = !self.subject().steps().is_empty();
@@ -167,7 +167,7 @@ impl Lab {
 
     /// Selects the step of the open explanation in which the first part of the goal came about.
     pub(crate) fn select_goal_step(&mut self) {
-        let Some(exercise) = self.leading_lesson() else { return };
+        let Some(exercise) = self.leading_exercise() else { return };
         let Some((_, task)) = exercise.course_task() else { return };
         let Some(goal) = exercise.tutor().named_events().get(&task.name) else { return };
 

@@ -67,7 +67,11 @@ impl Lab {
     pub(super) fn gray_target(&self) -> Target {
         let is_service_graph = self.session.scenario().services().is_some();
         let has_selection = self.selection() != Selection::Nothing;
-        if self.is_target_prescribed() || is_service_graph || has_selection || self.is_stopped() {
+        if self.is_target_prescribed()
+            || is_service_graph
+            || has_selection
+            || self.is_in_manual_mode()
+        {
             return self.target();
         }
         let Some(fallback) = self.fallback_target() else { return Target::Leader };
@@ -83,7 +87,7 @@ impl Lab {
     /// While the timers are stopped, no election happens by itself, so a fault must not wait for one.
     /// A node that the user has just crashed stays the target, so that they can restart it.
     fn manual_target(&self) -> Option<Address> {
-        if !self.is_stopped() || self.leader().is_some() {
+        if !self.is_in_manual_mode() || self.leader().is_some() {
             return None;
         }
         let mut nodes = self.scene.nodes.iter().map(|node| node.address);
@@ -236,6 +240,7 @@ impl Lab {
             self.mark = self.node_of(&target);
         }
 
+        // The notice depends on the run before the commands, which may limit its capacity.
         let notice = self.injection_notice(&fault);
         let mut limit_branch = None;
         if self.needs_capacity_limit(&fault) {
@@ -324,7 +329,7 @@ impl Lab {
     /// must not be changed.
     fn has_unlimited_capacity(&self) -> bool {
         let is_limited = self.scene.switches.iter().any(|(switch, _)| *switch == SHEDDING);
-        let in_lesson = self.leading_lesson().is_some();
+        let in_lesson = self.leading_exercise().is_some();
         self.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
     }
 
@@ -339,7 +344,7 @@ impl Lab {
         self.live_nodes().map(|node| node.address).find(|node| self.shares_domain(*node, domain))
     }
 
-    /// Returns whether the failure domain of `node` has more than one running node.
+    /// Returns whether the failure domain of `node` has more than one node that is not down.
     fn shares_domain(&self, node: Address, domain: Domain) -> bool {
         let domain_of =
             |node: Address| self.scene.places.get(node.index()).map(|place| place.name(domain));

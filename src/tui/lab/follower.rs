@@ -141,7 +141,7 @@ impl Lab {
     pub(in crate::tui) fn follows_topic(&self) -> bool {
         let is_guided = !self.sets_own_pace() || self.pace.is_timed();
         let is_cluster = self.session.scenario().services().is_none();
-        !is_guided && is_cluster && self.shows_only_overview() && !self.is_stopped()
+        !is_guided && is_cluster && self.shows_only_overview() && !self.is_in_manual_mode()
     }
 
     /// Summarises the run as the overview shows it.
@@ -488,7 +488,7 @@ impl Lab {
     }
 }
 
-/// Returns whether a shot may delay what the user is waiting for.
+/// Returns whether a shot is important enough to delay what the user is waiting for.
 fn is_worth_the_wait(shot: &Shot, brief: &Brief<'_>) -> bool {
     if brief.real_us < SHOT_MIN_US {
         return false;

@@ -178,7 +178,7 @@ impl IncidentPlayer {
         if player.applied_what_ifs().is_none() {
             player.repairs = Repairs::of(incident, scenario);
         }
-        let run = player.known(session);
+        let run = player.known_run(session);
         player.playhead = match player.session_sample {
             0 => player.playhead_at_opening(&run, 0),
             sample => Playhead::at(&run, sample),
@@ -272,7 +272,7 @@ impl IncidentPlayer {
         let has_moved = sample != self.session_sample;
         self.session_sample = sample;
         if has_moved && self.incident.can_measure(scenario) {
-            let run = self.known(session);
+            let run = self.known_run(session);
             self.playhead = Playhead::at(&run, sample.min(self.incident.last_sample()));
         }
     }
@@ -286,7 +286,7 @@ impl IncidentPlayer {
     }
 
     /// Returns all that is known of the run that is shown, including what is still to be played.
-    pub fn known(&self, session: &Session) -> IncidentRun {
+    pub fn known_run(&self, session: &Session) -> IncidentRun {
         if let Some(completed) = self.completed_reruns.get(&self.compared_what_ifs) {
             return completed.clone();
         }
@@ -414,7 +414,7 @@ impl IncidentPlayer {
     /// down near those events.
     pub fn event_proximity(&self, session: &Session) -> EventProximity {
         let now = sample_at(session.clock());
-        let timeline = self.known(session).timeline();
+        let timeline = self.known_run(session).timeline();
         let event_samples = timeline.iter().map(|event| event.sample).filter(|sample| *sample > 0);
         match event_samples.map(|sample| sample.abs_diff(now)).min() {
             Some(distance) if distance <= NEAR_EVENT_SECS => EventProximity::High,
@@ -454,7 +454,7 @@ impl Lab {
     pub(in crate::tui) fn has_own_selection(&self) -> bool {
         let opened_on = self.incident.player().and_then(|player| player.opened_on);
         let preselected =
-            opened_on.or_else(|| self.leading_lesson()?.tutor().selects(self.session()));
+            opened_on.or_else(|| self.leading_exercise()?.tutor().selects(self.session()));
         match self.selection() {
             Selection::Nothing => false,
             Selection::Member(member) => Some(member) != preselected,
@@ -482,7 +482,7 @@ impl Lab {
     /// Moves the story to a sample, which the session then follows.
     pub(in crate::tui) fn show_sample(&mut self, at: usize) {
         if let Some(player) = self.incident.shown_mut() {
-            player.playhead = Playhead::at(&player.known(&self.session), at);
+            player.playhead = Playhead::at(&player.known_run(&self.session), at);
         }
     }
 
@@ -496,7 +496,7 @@ impl Lab {
     }
 
     fn is_apart_from_story(&self) -> bool {
-        !self.is_stopped() && self.shown_sample() != sample_at(self.session.clock())
+        !self.is_in_manual_mode() && self.shown_sample() != sample_at(self.session.clock())
     }
 
     pub(super) fn has_incident_work(&self) -> bool {
@@ -576,7 +576,7 @@ impl Lab {
         let user_controls_time = self.user_controls_time();
         let Some(player) = self.incident.shown_mut() else { return };
         let Some(target) = player.pending_seek else { return };
-        let run = player.known(&self.session);
+        let run = player.known_run(&self.session);
         let Some(destination) =
             player.seek_destination(target, &run, &self.session, user_controls_time)
         else {
@@ -613,7 +613,7 @@ impl Lab {
         };
 
         if self.running && player.pending_seek.is_none() {
-            let run = player.known(&self.session);
+            let run = player.known_run(&self.session);
             let is_whole = player.is_whole(&self.session);
             let Span(elapsed_us) = self.pace.due(real_us);
             player.playhead.play(&run, is_whole, elapsed_us);
@@ -632,7 +632,7 @@ impl Lab {
             return;
         }
 
-        let run = player.known(&self.session);
+        let run = player.known_run(&self.session);
         if player.playhead.is_over(&run, player.is_whole(&self.session)) {
             self.running = false;
             player.trip_us = None;

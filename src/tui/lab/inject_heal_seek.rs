@@ -74,7 +74,7 @@ impl Lab {
     /// Notes a command as an action of manual mode, or as the user's latest injection.
     fn note_command(&mut self, command: &RunCommand) {
         let is_plain_lab = self.user_controls_time() && self.incident.shown().is_none();
-        if self.is_stopped() || command.sentence().is_some() {
+        if self.is_in_manual_mode() || command.sentence().is_some() {
             self.mark_action();
         } else if is_plain_lab && matches!(command, RunCommand::Inject { .. }) {
             self.pacing.last_injection = Some(self.session.clock());

@@ -156,7 +156,7 @@ impl Lab {
         Some(tried_in_this_run.chain(self.tour_progress.tried.iter().copied()).collect())
     }
 
-    pub(crate) fn go_on_after(&mut self, tried: Vec<&'static str>) {
+    pub(crate) fn carry_over_classes(&mut self, tried: Vec<&'static str>) {
         self.tour_progress.tried = tried;
         self.skip_to_first_response();
     }

@@ -55,7 +55,7 @@ impl Lab {
     pub(super) fn seeks_trigger(&self) -> bool {
         let Some(LatentFault { fault, .. }) = self.latent_fault() else { return false };
         let shows_advice = self.user_controls_time()
-            && !self.is_stopped()
+            && !self.is_in_manual_mode()
             && !self.is_comparing()
             && self.incident.shown().is_none();
         // Most faults act within milliseconds, so the search waits to see whether this one does.

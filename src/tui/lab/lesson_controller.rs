@@ -331,7 +331,7 @@ impl LessonController {
     pub(crate) fn offers(&self, command: Command) -> bool {
         match command {
             Command::Glossary => self.leads(),
-            Command::Practise => self.exercise().is_some(),
+            Command::Practise => self.offered_practice().is_some(),
             Command::SkipTask => self.after_skipping().is_some() && !self.leads_to_case,
             Command::OpenIncident => self.incident().is_some(),
             _ => self.input_for(command).is_some(),
@@ -339,7 +339,7 @@ impl LessonController {
     }
 
     /// Returns the practice that the current page offers, if any.
-    pub(crate) fn exercise(&self) -> Option<Exercise> {
+    pub(crate) fn offered_practice(&self) -> Option<Exercise> {
         if self.is_over() { lessons::exercise_after(&self.name) } else { None }
     }
 
@@ -416,7 +416,7 @@ impl LessonController {
 
 impl Lab {
     /// Returns the lesson that controls the run, unless the learner has left it for the lab.
-    pub(in crate::tui) fn leading_lesson(&self) -> Option<&LessonController> {
+    pub(in crate::tui) fn leading_exercise(&self) -> Option<&LessonController> {
         self.exercise().filter(|exercise| exercise.leads())
     }
 

@@ -81,7 +81,7 @@ pub(in crate::tui) struct SelectedMessage {
 
 impl Lab {
     /// Returns whether the run moves only when the user says so.
-    pub(in crate::tui) fn is_stopped(&self) -> bool {
+    pub(in crate::tui) fn is_in_manual_mode(&self) -> bool {
         self.session.is_directed() && self.user_controls_time()
     }
 
@@ -173,7 +173,7 @@ impl Lab {
     }
 
     /// Carries out a sentence, or says why it would do nothing.
-    pub(in crate::tui) fn say(&mut self, text: &str) -> Result<(), String> {
+    pub(in crate::tui) fn apply_sentence(&mut self, text: &str) -> Result<(), String> {
         let sentence = self.read_sentence(text)?;
         if !self.session.is_directed() && sentence != Sentence::Stop {
             self.apply(RunCommand::say(&Sentence::Stop));
@@ -193,9 +193,9 @@ impl Lab {
 
     /// Carries out a rule and the action that triggers it, which `undo` takes back together.
     pub(in crate::tui) fn say_both(&mut self, rule: &str, action: &str) -> Result<(), String> {
-        self.say(rule)?;
+        self.apply_sentence(rule)?;
         let undo_points = self.manual.history.len();
-        let result = self.say(action);
+        let result = self.apply_sentence(action);
         self.manual.history.truncate(undo_points);
         result
     }
@@ -296,7 +296,7 @@ impl Lab {
         let messages_per_round = self.scene.flights.len().clamp(2, 500) as u64;
         let message_us = ROUND_US / messages_per_round;
         self.manual.played_us += real_us.min(ROUND_US);
-        while self.manual.played_us >= message_us && self.is_stopped() && !self.is_quiet() {
+        while self.manual.played_us >= message_us && self.is_in_manual_mode() && !self.is_quiet() {
             self.manual.played_us -= message_us;
             self.step_message();
         }
@@ -317,14 +317,14 @@ impl Lab {
         let has_only_stopped =
             self.session.commands().last().is_some_and(|(_, command)| *command == stop);
         if has_only_stopped {
-            while self.is_stopped() {
+            while self.is_in_manual_mode() {
                 if !self.undo() {
                     break;
                 }
             }
             self.begin_action();
         }
-        if self.is_stopped() {
+        if self.is_in_manual_mode() {
             _ = self.resume();
         }
     }
@@ -334,7 +334,7 @@ impl Lab {
         if let Some(director) = self.session.director()
             && (director.is_manual || !director.cues.is_empty() || !director.is_quiet())
         {
-            return self.say(&Sentence::Resume.to_string());
+            return self.apply_sentence(&Sentence::Resume.to_string());
         }
         // A script that is over starts the clock itself, which leaves nothing to save.
         self.begin_action();

@@ -166,7 +166,7 @@ pub struct Lab {
     /// The time that a jump into the future has yet to reach.
     pub(super) jump: Option<Instant>,
     pub(super) limits: RecordingLimits,
-    pub(super) beside: TalkRuns,
+    pub(super) talk_runs: TalkRuns,
     /// The digit keys of the fault classes that the user injected in earlier runs.
     pub(super) earlier_classes: BTreeSet<char>,
     /// Whether the inspector was opened from the overview, to which Esc then returns.
@@ -201,7 +201,7 @@ pub(super) struct RecordingLimits {
 /// The runs that an older talk shows beside this one.
 #[derive(Debug, Default)]
 pub(super) struct TalkRuns {
-    pub own_label: String,
+    pub main_label: String,
     pub others: Vec<(String, Session)>,
 }
 
@@ -219,7 +219,7 @@ impl Lab {
             trigger_search: latent_fault::TriggerSearch::default(),
             jump: None,
             limits: RecordingLimits { attribution_events: u64::MAX, horizon: None, end: None },
-            beside: TalkRuns::default(),
+            talk_runs: TalkRuns::default(),
             kept: session.commands().len(),
             saved_steps: session.frontier().moves,
             session,
@@ -304,7 +304,7 @@ impl Lab {
         if !is_talk_playing {
             return;
         }
-        for (_, run) in &mut self.beside.others {
+        for (_, run) in &mut self.talk_runs.others {
             run.advance_to(self.session.clock().max(run.clock()), u64::MAX);
         }
     }
@@ -312,7 +312,7 @@ impl Lab {
     /// Returns whether there are faults to mark. Lessons and slides name the causes themselves, and
     /// an incident has a screen of its own.
     fn marks_causes(&self) -> bool {
-        let is_taught = self.leading_lesson().is_some() && self.attempt().is_none();
+        let is_taught = self.leading_exercise().is_some() && self.attempt().is_none();
         let are_causes_named = self.is_in_talk() || is_taught;
         !self.faults.is_empty() && !are_causes_named && self.incident.shown().is_none()
     }
@@ -322,7 +322,7 @@ impl Lab {
         if self.running {
             self.event = None;
             self.scroll = 0;
-            if self.is_stopped() && self.is_quiet() {
+            if self.is_in_manual_mode() && self.is_quiet() {
                 self.play_on();
             }
         }

@@ -31,7 +31,8 @@ impl Lab {
 
         let last_fault_at = self.faults.last().map_or(Instant::ZERO, |(fault, _)| fault.at);
         let verdict_at = last_fault_at + VERDICT_PERIOD;
-        let may_skip = self.user_controls_time() && !self.is_stopped() && !self.session.in_past();
+        let may_skip =
+            self.user_controls_time() && !self.is_in_manual_mode() && !self.session.in_past();
         if may_skip && self.jump.is_none() && verdict_at > self.session.clock() {
             self.jump = Some(verdict_at);
         }

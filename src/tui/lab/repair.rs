@@ -113,7 +113,8 @@ impl Lab {
     pub(super) fn repairable_incident(&self) -> Option<&IncidentPlayer> {
         let player = self.incident.player()?;
         let has_repairs = !player.incident.no_repair.is_empty();
-        let user_may_act = self.user_controls_time() && !self.is_comparing() && !self.is_stopped();
+        let user_may_act =
+            self.user_controls_time() && !self.is_comparing() && !self.is_in_manual_mode();
         let is_measurable = player.incident.can_measure(self.session.scenario());
         (has_repairs && user_may_act && is_measurable).then_some(player)
     }
@@ -135,11 +136,11 @@ impl Lab {
         let player = self.incident.player()?;
 
         // While the story is shown, the present is where its playhead is.
-        let mut run = player.known(&self.session);
+        let mut run = player.known_run(&self.session);
         let mut now = self.session.clock();
         if !self.incident.is_parked() {
             now = time_of_sample(self.shown_sample().min(run.current_sample()));
-            run = run.told_up_to(player.playhead.told);
+            run = run.told_up_to(player.playhead.steps_told);
         }
 
         let shown_scenario = match &player.compared_what_ifs[..] {

@@ -11,7 +11,7 @@ use crate::sim::EventId;
 impl Lab {
     /// Chooses the subject of the present moment, in which the picture has the topic `shown`.
     pub(super) fn subject_of(&self, run: &Assessment<'_>, shown: Option<Topic>) -> Subject {
-        let uses_walkthrough = self.sets_own_pace() && !self.is_stopped();
+        let uses_walkthrough = self.sets_own_pace() && !self.is_in_manual_mode();
         let walkthrough = if uses_walkthrough { self.pacing.narrator.walkthrough() } else { None };
         let mut subject = Subject::choose(run, walkthrough, shown);
 

@@ -17,7 +17,7 @@ use crate::tui::overview::cluster::playback::CROSSING_US;
 
 /// The real microseconds after a change for which the run plays as at rest.
 const AT_REST_US: u64 = 2_000_000;
-/// The same for the usual speeds.
+/// The real microseconds after a change for which the run plays at the usual speeds.
 const WATCHED_US: u64 = 6_500_000;
 /// The real microseconds after a change by which the awaited time has to be reached.
 const DEADLINE_US: u64 = 9_300_000;

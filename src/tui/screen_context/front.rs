@@ -28,10 +28,12 @@ pub(crate) enum Front<'a> {
 impl<'a> Front<'a> {
     /// Returns the screen of a run that nothing covers.
     pub fn of_run(lab: &'a Lab, talk: Option<&'a Presenter>) -> Front<'a> {
-        match (lab.leading_lesson(), talk) {
+        match (lab.leading_exercise(), talk) {
             (Some(lesson), _) => Front::Exercise(lab, lesson),
             (_, Some(talk)) if talk.has_put(lab) => Front::Slide(lab, talk),
-            _ if lab.is_stopped() && !lab.details && !lab.is_comparing() => Front::Manual(lab),
+            _ if lab.is_in_manual_mode() && !lab.details && !lab.is_comparing() => {
+                Front::Manual(lab)
+            }
             _ if incident::is_shown(lab) => Front::Incident(lab),
             _ => Front::Lab(lab),
         }

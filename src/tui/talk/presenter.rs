@@ -179,8 +179,8 @@ impl Presenter {
         }
         (self.slide, self.played_us) = (self.deck.as_mut().map(|it| it.show(stop)), None);
         self.slide.as_ref().and_then(|it| it.picture().sample()).inspect(|at| lab.show_sample(*at));
-        lab.beside.others = self.variants.at(&self.talk, stop, cue.until.is_some());
-        lab.beside.own_label.clone_from(&self.talk.beats[stop.beat].run);
+        lab.talk_runs.others = self.variants.at(&self.talk, stop, cue.until.is_some());
+        lab.talk_runs.main_label.clone_from(&self.talk.beats[stop.beat].run);
         lab.running = cue.until.is_some();
         if let Some(until) = cue.until {
             lab.pace.take_at_most(until.since(cue.from));

@@ -45,6 +45,12 @@ impl Director {
     }
 }
 
+impl Rule {
+    fn is_crash_due(&self) -> bool {
+        matches!(self.cue.sentence, Sentence::CrashAfter { count, .. } if self.seen == count)
+    }
+}
+
 impl Kernel {
     fn heading(&self, envelope: &Envelope) -> (Address, Address, MessageSummary) {
         (
@@ -190,8 +196,10 @@ impl Direction<'_> {
                 rule.seen += 1;
             }
         }
-        let is_due = |rule: &mut Rule| matches!(rule.cue.sentence, Sentence::CrashAfter { count, .. } if rule.seen == count);
-        for rule in self.director.rules.extract_if(.., is_due).collect::<Vec<_>>() {
+
+        let due: Vec<Rule> =
+            self.director.rules.extract_if(.., |rule| rule.is_crash_due()).collect();
+        for rule in due {
             self.crash(to, rule.cue.fault);
         }
     }

@@ -89,7 +89,7 @@ pub(super) fn can_begin_lab_experiment(context: &Context<'_>) -> Result<(), Text
 
 pub(super) fn may_go_on_in_other_run(context: &Context<'_>) -> Result<(), Text> {
     let lab = current_run(context)?;
-    require(lab.leading_lesson().is_none(), "This does not work in a task. Open the lab first.")?;
+    require(lab.leading_exercise().is_none(), "This does not work in a task. Open the lab first.")?;
     lab.continuation_refusal().map_or(Ok(()), Err)
 }
 
@@ -216,7 +216,7 @@ pub(super) fn has_selection(context: &Context<'_>) -> Result<(), Text> {
 
     if !lab.details {
         // An exercise takes this key unless its step is incomplete, so say what that still needs.
-        if let Some(exercise) = lab.leading_lesson() {
+        if let Some(exercise) = lab.leading_exercise() {
             return Err(exercise.first());
         }
         let runs_are_identical =

@@ -30,7 +30,7 @@ pub(super) fn change_run(state: &mut State, change: &dyn Fn(&mut Lab) -> Option<
 
 /// Injects a fault, or first asks for its variant if its class has several.
 pub(super) fn inject(state: &mut State, command: Command) {
-    let exercise = state.lab.as_ref().and_then(|lab| lab.leading_lesson());
+    let exercise = state.lab.as_ref().and_then(|lab| lab.leading_exercise());
     let variant = match command {
         Command::Action(Action::Class(digit))
             if let Some(variant) = exercise.and_then(|exercise| exercise.direct_variant(digit)) =>

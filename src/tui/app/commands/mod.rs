@@ -235,7 +235,7 @@ impl Context<'_> {
         }
     }
 
-    /// Returns whether the screen in front lists the command, or it is one that every screen has.
+    /// Returns whether the screen in front lists the command, or the command is contextual.
     fn is_offered(&self, command: Command) -> bool {
         command.is_contextual()
             || self.offers().iter().any(|offer| offer.commands.contains(&command))

@@ -43,7 +43,7 @@ fn offer_to_screen_or_exercise(state: &mut State, command: Command) -> bool {
     }
     let response = state.with_screen(|screen, context| screen.handle(command, context));
     let Some(requests) = response.flatten() else { return false };
-    state.serve(requests);
+    state.handle_requests(requests);
     true
 }
 
@@ -141,10 +141,10 @@ fn leave_run(state: &mut State) {
 
 /// Shows the home screen, and says how to resume the run unless it is finished.
 fn return_home(state: &mut State) {
-    state.serve(vec![Request::Home]);
+    state.handle_requests(vec![Request::Home]);
 
     let is_finished = state.lab.as_deref().is_some_and(|lab| {
-        lab.has_reached_goal() || lab.leading_lesson().is_some_and(LessonController::is_over)
+        lab.has_reached_goal() || lab.leading_exercise().is_some_and(LessonController::is_over)
     });
     if is_finished {
         return;
@@ -189,7 +189,7 @@ pub(crate) fn open_lab(state: &mut State) {
         Front::Home => open_home_selection::open_lab(state),
         Front::Manual(_) => app::perform(state, Command::Manual),
         Front::Screen(screen) if !screen.allows_lab() => state.say(LAB_CLOSED),
-        Front::Screen(_) if state.lab.is_some() => state.serve(vec![Request::Close]),
+        Front::Screen(_) if state.lab.is_some() => state.handle_requests(vec![Request::Close]),
         Front::Screen(_) => {
             state.open_running_cluster();
             let back = state.keymap.key(Action::Back);

@@ -192,7 +192,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
             let start = builtin_content::open_incident(name);
             state.open_or_report(start);
         }
-        Command::Practise if exercise.exercise().is_some() => {
+        Command::Practise if exercise.offered_practice().is_some() => {
             let name = exercise.name.clone();
             practise(state, &name);
         }
@@ -251,7 +251,7 @@ pub(crate) fn scroll(state: &mut State, rows: isize) -> bool {
 /// Returns how many rows of the lesson's page do not fit on the screen.
 pub(crate) fn hidden_rows(state: &State) -> usize {
     let Some(lab) = state.lab.as_deref() else { return 0 };
-    let Some(exercise) = lab.leading_lesson() else { return 0 };
+    let Some(exercise) = lab.leading_exercise() else { return 0 };
 
     // Draw the page off screen to measure it.
     let context = state.context();

@@ -25,16 +25,20 @@ fn change_run(state: &mut State, change: impl FnOnce(&mut Lab) -> Result<(), Str
 }
 
 pub(crate) fn say(state: &mut State, text: &str) {
-    change_run(state, |lab| lab.say(text));
+    change_run(state, |lab| lab.apply_sentence(text));
 }
 
 pub(crate) fn toggle(state: &mut State) {
     change_run(state, |lab| {
-        if lab.is_stopped() { lab.resume() } else { lab.say(&Sentence::Stop.to_string()) }
+        if lab.is_in_manual_mode() {
+            lab.resume()
+        } else {
+            lab.apply_sentence(&Sentence::Stop.to_string())
+        }
     });
 
     let Some(lab) = &state.lab else { return };
-    let stop_is_only_command = lab.is_stopped() && lab.session().commands().len() == 1;
+    let stop_is_only_command = lab.is_in_manual_mode() && lab.session().commands().len() == 1;
     if stop_is_only_command && !lab.is_quiet() {
         let key = state.keymap.key(Action::Again);
         state.say(format!("Earlier messages are still in flight. For a clean start, press {key}."));
@@ -150,7 +154,7 @@ fn undo(lab: &mut Lab) -> Result<(), String> {
 fn finish_work(lab: &mut Lab) -> Result<(), String> {
     let (instance, timer) = lab.session().next_work(&lab.scene).ok_or(NO_MESSAGE)?;
     let fire = Sentence::Fire { who: instance, timer: Some(timer.name.to_owned()) };
-    lab.say(&fire.to_string())
+    lab.apply_sentence(&fire.to_string())
 }
 
 fn select_message(lab: &mut Lab, command: Command) -> Result<(), String> {
@@ -184,12 +188,12 @@ fn fire_next_timer(lab: &mut Lab) -> Result<(), String> {
     let timer_name = timers.first().map(|timer| timer_title(timer.name).to_owned());
 
     let unnamed = Sentence::Fire { who: member, timer: None };
-    let result = lab.say(&unnamed.to_string());
+    let result = lab.apply_sentence(&unnamed.to_string());
     if result.is_ok() {
         return result;
     }
     let named = Sentence::Fire { who: member, timer: timer_name };
-    lab.say(&named.to_string())
+    lab.apply_sentence(&named.to_string())
 }
 
 /// Sends a write or a read to the selected node, and selects its message.
@@ -201,7 +205,7 @@ fn send_request(lab: &mut Lab, command: Command) -> Result<(), String> {
         key: 1,
         node: lab.selected_member(),
     };
-    lab.say(&request.to_string())?;
+    lab.apply_sentence(&request.to_string())?;
 
     lab.manual.selected = lab.session().waiting().len().checked_sub(1);
     Ok(())
@@ -229,5 +233,5 @@ fn act_on_message(lab: &mut Lab, command: Command) -> Result<(), String> {
         }
         _ => Sentence::Deliver(pattern),
     };
-    lab.say(&sentence.to_string())
+    lab.apply_sentence(&sentence.to_string())
 }

@@ -39,7 +39,7 @@ use crate::tui::lab::lesson_controller::LessonController;
 
 /// Returns the exercise of the run that is on the screen.
 fn shown_exercise(state: &State) -> Option<&LessonController> {
-    if state.is_in_lab() { state.lab.as_deref()?.exercise() } else { None }
+    state.shown_lab_ref()?.exercise()
 }
 
 fn shown_exercise_mut(state: &mut State) -> Option<&mut LessonController> {

@@ -245,7 +245,7 @@ pub(crate) fn perform(state: &mut State, command: Command) -> bool {
         if has_navigated {
             return true;
         }
-        let has_jumped = jump_to_steepest_rise(state, action);
+        let has_jumped = handle_jump_key(state, action);
         if has_jumped {
             return true;
         }
@@ -327,7 +327,7 @@ fn jump_to_sentence(state: &mut State, time: Instant) {
 
 /// Handles the two keys that seek to the moment at which the explained failure's probability rose
 /// most steeply, and back to the previous position. Returns whether the action was handled.
-pub(crate) fn jump_to_steepest_rise(state: &mut State, action: Action) -> bool {
+pub(crate) fn handle_jump_key(state: &mut State, action: Action) -> bool {
     match action {
         Action::NextMilestone if is_open(state) => jump_to_turning_point(state),
         Action::PreviousMilestone if !is_open(state) => jump_back(state),

@@ -207,7 +207,7 @@ pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
     let Some(lab) = &state.lab else { return };
     let seed = seed.unwrap_or(lab.session().seed());
     let tried_classes = lab.classes_to_carry_over();
-    let was_manual = lab.is_stopped();
+    let was_manual = lab.is_in_manual_mode();
     let showed_stage = lab.manual.shows_stage;
 
     let start = fresh_start(lab, seed);
@@ -215,12 +215,12 @@ pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
 
     if let Some(lab) = state.shown_lab() {
         if let Some(classes) = tried_classes {
-            lab.go_on_after(classes);
+            lab.carry_over_classes(classes);
         }
         if was_manual {
             lab.manual.shows_stage = showed_stage;
             // A script stops the clock by itself.
-            if !lab.is_stopped() {
+            if !lab.is_in_manual_mode() {
                 manual::toggle(state);
             }
         }

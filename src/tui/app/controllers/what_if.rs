@@ -56,7 +56,7 @@ pub(super) fn choose(state: &mut State, items: Vec<RunVariant>, index: usize) {
     let Some(variant) = items.get(index) else { return state.say(GONE) };
     match lab.open_comparison(variant) {
         // The slide comes back unchanged, so nothing is lost if its run goes on.
-        Some(()) => lab.running |= is_presenting && lab.is_stopped(),
+        Some(()) => lab.running |= is_presenting && lab.is_in_manual_mode(),
         None => state.say(GONE),
     }
 }
@@ -167,7 +167,9 @@ pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
     }
     match lab.compare_settings(&form.settings, entry.all) {
         // Only playing a script shows whether its lines still fit.
-        Some(()) => lab.running |= lab.is_stopped() && (is_presenting || lab.follows_script()),
+        Some(()) => {
+            lab.running |= lab.is_in_manual_mode() && (is_presenting || lab.follows_script())
+        }
         None => state.say(GONE),
     }
 }

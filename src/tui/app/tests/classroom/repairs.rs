@@ -17,7 +17,7 @@ fn at(incident: &str, time: &str) -> Lecturer {
 fn whole_day(lecturer: &mut Lecturer) -> IncidentRun {
     lecturer.wait();
     let lab = lecturer.lab();
-    lab.incident.player().expect("an incident").known(lab.session())
+    lab.incident.player().expect("an incident").known_run(lab.session())
 }
 
 fn figure(day: &IncidentRun, name: &str) -> f64 {

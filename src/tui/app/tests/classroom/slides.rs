@@ -78,9 +78,9 @@ fn the_key_that_used_to_start_the_clock_stops_it_when_pressed_again() {
     let mut lecturer = on_slide("assumptions", "raft");
     lecturer.press("Fm");
     lecturer.sees("running already");
-    assert!(!lecturer.lab().is_stopped());
+    assert!(!lecturer.lab().is_in_manual_mode());
     lecturer.press("m");
-    assert!(lecturer.lab().is_stopped());
+    assert!(lecturer.lab().is_in_manual_mode());
 }
 
 #[test]
