@@ -1,7 +1,6 @@
 //! Plays an incident as a story: it stops at every sentence, and hurries through the time between two.
 
-use super::IncidentRun;
-use super::Occurrence;
+use super::{IncidentRun, Occurrence};
 
 /// The time in which the request on the map goes there and back, in microseconds.
 pub const TRIP_US: u64 = 2_400_000;

@@ -6,8 +6,7 @@ use super::{deck, validate};
 #[doc(hidden)]
 pub use crate::compat::types::talks_format::*;
 use crate::lab::parse::source_map::Step::{Field, Item};
-use crate::lab::scenario::overrides;
-use crate::lab::scenario::revisions;
+use crate::lab::scenario::{overrides, revisions};
 use crate::lab::{Problem, Report, RunCommand, Scenario, read_ron};
 use crate::lessons::format::ScenarioRef;
 use crate::lessons::progress::checkpoint::Done;

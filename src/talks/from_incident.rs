@@ -3,9 +3,8 @@
 
 use super::format::{Answer, Question, Run, Talk, TalkStep};
 use super::from_replay_or_lesson::{caption_step, empty_talk, single_run};
-use crate::incidents::Occurrence;
 use crate::incidents::scenario_reference::ScenarioRef;
-use crate::incidents::{Class, Incident, IncidentRun, Rerun};
+use crate::incidents::{Class, Incident, IncidentRun, Occurrence, Rerun};
 use crate::lab::session::service_samples::PERIOD;
 use crate::sim::Span;
 

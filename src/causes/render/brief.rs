@@ -22,18 +22,16 @@ use crate::lab::assessment::Assessment;
 use crate::lab::scenario::QuorumRule;
 use crate::lab::session::request_log::Status;
 use crate::lab::session::scenario_variant::as_written;
-use crate::lab::text::decisions;
 use crate::lab::text::values::ValueNames;
-use crate::lab::text::{fault_descriptions, statements};
+use crate::lab::text::{decisions, fault_descriptions, statements};
 use crate::lab::trace_queries::excerpt::is_message;
 use crate::lab::{Names, Session};
 use crate::mechanisms::rules;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::progress::metastable;
 use crate::oracles::{Finding, Severity, Signal, Subject, finding_facts};
-use crate::sim::Record;
 use crate::sim::collections::Sort;
-use crate::sim::{CorruptionSite, EventId, FaultId, Instant, Span};
+use crate::sim::{CorruptionSite, EventId, FaultId, Instant, Record, Span};
 
 const SENTENCES_MAX: usize = 6;
 /// Errors that are not key steps are added until there are this many.

@@ -4,14 +4,13 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use crate::cli::files::{self, FolderSearch, Skip};
-use crate::cli::idle_lines;
 use crate::cli::output::progress_line::{note_if_slow, set_task};
 use crate::cli::output::text_layout::wrap_long_lines;
 use crate::cli::run_within_event_limit::{
     require_fit, require_incident_fit, require_lesson_fit, require_talk_fit, require_what_ifs_fit,
 };
 use crate::cli::{
-    BAD_INPUT, CliError, NOT_AS_EXPECTED, Result, former_scenarios, print, print_error,
+    BAD_INPUT, CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, print, print_error,
     resolve_run_argument,
 };
 use crate::english;
@@ -26,8 +25,9 @@ use crate::lab::scenario::ineffective_settings::warnings;
 use crate::lab::scenario::script::saved_seed;
 use crate::lab::scenario::{Expectation, builtin};
 use crate::lab::text::service_levels;
-use crate::lab::{Origin, Problem, Scenario, decode, read_described};
-use crate::lab::{Session, scenario::script::moments::MOMENTS};
+use crate::lab::{
+    Origin, Problem, Scenario, Session, decode, read_described, scenario::script::moments::MOMENTS,
+};
 use crate::lessons;
 use crate::lessons::{LESSONS, Lesson, LessonStep};
 use crate::sim::Instant;

@@ -4,10 +4,9 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use super::present;
-use crate::cli::files;
 use crate::cli::output::markdown;
 use crate::cli::output::talk_handout::{Handout, screen_file};
-use crate::cli::{Result, idle_lines, print, print_error};
+use crate::cli::{Result, files, idle_lines, print, print_error};
 use crate::talks::{Phase, TalkStep};
 use crate::tui::app::talk_rehearsal::KeyTiming;
 use crate::tui::app::{recording, talk_rehearsal};

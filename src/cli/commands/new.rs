@@ -3,8 +3,7 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use crate::cli::files;
-use crate::cli::{CliError, Result, print};
+use crate::cli::{CliError, Result, files, print};
 use crate::incidents;
 use crate::lab::scenario::builtin;
 use crate::{lessons, talks};

@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
-use crate::cli::files;
 use crate::cli::files::ReadResult as Read;
 use crate::cli::output::text_layout::{paragraph, wrap_hanging, wrap_long_lines};
 use crate::cli::resolve_run_argument::{is_file, require_kind};
 use crate::cli::run_within_event_limit::{require_fit, require_incident_fit, require_talk_fit};
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, former_scenarios, idle_lines, launch_tui, print, print_error,
+    CliError, NOT_AS_EXPECTED, Result, files, former_scenarios, idle_lines, launch_tui, print,
+    print_error,
 };
 use crate::english;
 use crate::incidents;

@@ -4,15 +4,13 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 
-use super::text_layout::{paragraph, wrap_hanging};
-use crate::incidents::Occurrence;
+use super::text_layout::{padded, paragraph, wrap_hanging};
+use crate::incidents::{Incident, IncidentRun, Occurrence, Statistic};
 use unicode_width::UnicodeWidthStr;
 
-use super::text_layout::padded;
 use crate::english;
 use crate::experiments::studies::incident_what_ifs::UNFINISHED;
 use crate::experiments::{Outcome, Row};
-use crate::incidents::{Incident, IncidentRun, Statistic};
 use crate::lab::Session;
 use crate::sim::collections::SmallMap;
 

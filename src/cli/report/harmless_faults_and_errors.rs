@@ -15,8 +15,7 @@ use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::fault_descriptions::asked_for;
 use crate::oracles::errors::{false_alarm, gray_failure, two_leaders};
 use crate::oracles::state::observed_health::Cell;
-use crate::oracles::{Finding, Signal};
-use crate::oracles::{Severity, display_names};
+use crate::oracles::{Finding, Severity, Signal, display_names};
 use crate::sim::{Address, CallId, FaultId, Input, Span, TraceLevel};
 use crate::{mechanisms, oracles};
 

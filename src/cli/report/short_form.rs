@@ -3,8 +3,7 @@
 use super::group_violations::ViolationGroup;
 use super::incident_section::ReportContext;
 use super::{Note, Report};
-use crate::causes::Confirmed;
-use crate::causes::{Brief, Line, Stage};
+use crate::causes::{Brief, Confirmed, Line, Stage};
 use crate::cli::explain_run::ExplainedChain;
 use crate::cli::output::text_layout::wrap_hanging;
 use crate::english;

@@ -4,8 +4,10 @@ use imbl::{OrdMap, Vector};
 
 use crate::protocols::facts::{Facts, Leadership, Notice, Sign};
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, ClientReport, EventId, EventKind, FaultId, Instant, Record, Span};
-use crate::sim::{FaultPrimitive, NodeSelector, ProcessState};
+use crate::sim::{
+    Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, NodeSelector,
+    ProcessState, Record, Span,
+};
 
 /// How long after a fault has healed a report that names its target still counts. Detectors act on
 /// old evidence for a while.

@@ -7,14 +7,13 @@ use std::fmt;
 use super::command::{Fault, Origin};
 use super::same_targets;
 use crate::faults::{FaultSpec, Target};
-use crate::lab::RUN_MAX;
 use crate::lab::scenario::script::{BY_HAND, Line, port};
 use crate::lab::scenario::switch_overrides::with_settings;
 use crate::lab::scenario::{
     PlannedFault, PlannedSwitch, Scenario, TopologySpec, build_simulation, overrides,
     resolve_service_graph,
 };
-use crate::lab::{CustomProtocol, Names, RunCommand, Session};
+use crate::lab::{CustomProtocol, Names, RUN_MAX, RunCommand, Session};
 use crate::mechanisms::catalogue::{clients, data_integrity, monitoring, overload};
 use crate::mechanisms::{Mechanism, setting_title};
 use crate::protocols::common::fault_bounds::bound;

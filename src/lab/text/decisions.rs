@@ -4,8 +4,7 @@ use std::cmp::Ordering;
 
 use super::values::ValueNames;
 use crate::english;
-use crate::sim::OrderTally;
-use crate::sim::{Address, Awaited, DecisionKind, Peers, Refusal, Terminology};
+use crate::sim::{Address, Awaited, DecisionKind, OrderTally, Peers, Refusal, Terminology};
 
 fn list(peers: Peers) -> String {
     let named = peers.named().map(|it| it.to_string());

@@ -11,8 +11,10 @@ pub use crate::lab::session::command::asked_for;
 use crate::lab::session::command::{Fault, FaultStatus};
 use crate::oracles::finding::{format_exact, format_rounded};
 use crate::sim::injection::trigger::TriggerEvent;
-use crate::sim::{Address, Content, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span};
-use crate::sim::{FaultId, Instant, collections::Sort};
+use crate::sim::{
+    Address, Content, CorruptionSite, CrashDurability, Domain, FaultId, Instant, LieKind, Rate,
+    Span, collections::Sort,
+};
 use crate::{faults, mechanisms};
 
 /// Describes what a fault did: `n1 crashed`. For a fault that targets the leader, it names the node

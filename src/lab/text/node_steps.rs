@@ -2,12 +2,10 @@
 
 use super::reactions::Arrival;
 use super::trace_record::{self, Tense};
-use super::{decisions, values::ValueNames};
-use super::{fault_descriptions, message_label};
+use super::{decisions, fault_descriptions, message_label, values::ValueNames};
 use crate::english;
-use crate::lab::Names;
-use crate::lab::Session;
 use crate::lab::session::milestone::MilestoneEvent;
+use crate::lab::{Names, Session};
 use crate::oracles::display_names;
 use crate::protocols::mesh::WORK_TIMER;
 use crate::protocols::message_facts::MessageFacts;

@@ -2,17 +2,16 @@
 
 use super::durations::span;
 use super::fault_descriptions::{asked_for, contained, remark};
-use super::{client_reports, fault_primitives, message_label, service_events};
-use super::{decisions, values::ValueNames};
+use super::{
+    client_reports, decisions, fault_primitives, message_label, service_events, values::ValueNames,
+};
 use crate::english;
 use crate::mechanisms;
 use crate::protocols::message_facts::MessageFacts;
-use crate::sim::CallEvent;
 use crate::sim::client::{JUDGEMENT, REPORT};
-use crate::sim::event_and_timer_text::format_value;
-use crate::sim::event_and_timer_text::{format_transaction, note_text, timer_title};
+use crate::sim::event_and_timer_text::{format_transaction, format_value, note_text, timer_title};
 use crate::sim::{
-    Address, CallId, ClientReport, DropReason, EventKind, MessageClass, MessageSummary,
+    Address, CallEvent, CallId, ClientReport, DropReason, EventKind, MessageClass, MessageSummary,
     ProcessState, ProtocolEvent, Record, Span, StoredVersion, Terminology,
 };
 

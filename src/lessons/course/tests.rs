@@ -14,9 +14,9 @@ use crate::lessons::format::LessonStep;
 use crate::lessons::progress::Answer;
 
 use crate::lessons::{
-    COURSE, LESSONS, LessonProgress, Progress, START, after_exercise, lint, review_plan,
+    COURSE, GUIDED_CASE, LESSONS, LessonProgress, Progress, START, TASKS, after_exercise, find,
+    glossary, lint, review_plan,
 };
-use crate::lessons::{GUIDED_CASE, TASKS, find, glossary};
 use crate::sim::{Address, Instant, Span};
 
 fn course_lesson(name: &str, text: &str) -> Arc<CourseLesson> {

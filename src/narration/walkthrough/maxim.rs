@@ -4,8 +4,10 @@
 use super::fact::{Comeback, Harm, Missed};
 use super::{Fact, KeyEvent};
 use crate::faults::Class;
-use crate::faults::classes::{byzantine, correlated, crash_recovery, gray, omission};
-use crate::faults::classes::{overload, partition, silent_corruption, timing};
+use crate::faults::classes::{
+    byzantine, correlated, crash_recovery, gray, omission, overload, partition, silent_corruption,
+    timing,
+};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Maxim {

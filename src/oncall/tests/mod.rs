@@ -5,11 +5,10 @@ pub(crate) mod sweep;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::case::Case;
 use super::case::dealer::Dealer;
 use super::case::fault::{Home, Kind};
-use super::case::generator;
 use super::case::number::{CaseNumber, Level};
+use super::case::{Case, generator};
 use super::debrief::Debrief;
 use super::history::History;
 use super::investigation::{Diagnosis, Investigation, Refusal, STEPS};

@@ -4,10 +4,8 @@ use super::READS_MAX;
 use super::event_handlers::Step;
 use super::log::{Entries, Entry};
 use super::state::WaitingRead;
-use crate::protocols::common::kv_store::ordering;
-use crate::protocols::common::kv_store::{Applied, Command};
-use crate::sim::DecisionKind;
-use crate::sim::{CallId, Op, Outcome, Reaction, Reason, Role};
+use crate::protocols::common::kv_store::{Applied, Command, ordering};
+use crate::sim::{CallId, DecisionKind, Op, Outcome, Reaction, Reason, Role};
 
 impl Step<'_> {
     /// Handles a client request, or redirects the client to the leader (Raft dissertation §6.2).

@@ -2,9 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use super::Raft;
-use super::State;
 use super::log::Entry;
+use super::{Raft, State};
 use crate::protocols::common::diagram::{CARD_KEY, Cell, Column, Diagram, Moment, Tone, names};
 use crate::protocols::common::vote_set::majority;
 use crate::sim::{Address, Op, ProcessState, Role};

@@ -7,8 +7,10 @@ use super::log::{Entries, Entry};
 use super::message::{LogEnd, Message};
 use super::state::Peer;
 use crate::mechanisms::rules;
-use crate::sim::{Address, Counted, Outcome, ProtocolEvent, Reaction, Reason, Role, Span};
-use crate::sim::{Awaited, DecisionKind, Instant, Peers, Refusal};
+use crate::sim::{
+    Address, Awaited, Counted, DecisionKind, Instant, Outcome, Peers, ProtocolEvent, Reaction,
+    Reason, Refusal, Role, Span,
+};
 
 /// The value of `heard_at` on a non-voter whose election timer has expired.
 const TIMED_OUT: Instant = Instant(u64::MAX);

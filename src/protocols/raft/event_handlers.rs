@@ -12,8 +12,9 @@ use super::state::{Delta, Peer, State};
 use super::{Raft, Timer};
 use crate::protocols::common::kv_store::Applied;
 use crate::protocols::common::vote_set::majority;
-use crate::sim::{Address, Event, Outbox, ProtocolEvent, Reason, Role, Span, WriteId};
-use crate::sim::{DecisionKind, Refusal};
+use crate::sim::{
+    Address, DecisionKind, Event, Outbox, ProtocolEvent, Reason, Refusal, Role, Span, WriteId,
+};
 
 /// A node's configuration, state and outbox, borrowed while it handles one event. Also collects the
 /// changes to write to disk.

@@ -2,11 +2,9 @@
 
 use std::any::Any;
 
-use super::Raft;
-use super::RaftSpec;
 use super::log::Entry;
-use super::message::Message;
-use super::message::{APPEND_REFUSAL, HEARTBEAT, PRE_VOTE_REPLY, VOTE};
+use super::message::{APPEND_REFUSAL, HEARTBEAT, Message, PRE_VOTE_REPLY, VOTE};
+use super::{Raft, RaftSpec};
 use crate::mechanisms::rules;
 use crate::protocols::common::diagram::{Moment, Storage};
 use crate::protocols::common::kv_store::Command;
@@ -14,9 +12,8 @@ use crate::protocols::common::topic::Topic;
 use crate::protocols::common::vote_set::majority;
 use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose, is};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
-use crate::sim::Op;
 use crate::sim::names::{Contents, Item};
-use crate::sim::{Address, EventKind, MessageSummary, ProtocolEvent, Record, Role};
+use crate::sim::{Address, EventKind, MessageSummary, Op, ProtocolEvent, Record, Role};
 
 pub(crate) static FACTS: Facts = Facts {
     roles: &[Role::Follower, Role::PreCandidate, Role::Candidate, Role::Leader, Role::Listener],

@@ -5,8 +5,7 @@ use super::log::Entries;
 use super::message::{Check, Message};
 use super::{ENTRIES_MAX, Timer, UNANSWERED_MAX};
 use crate::mechanisms::rules;
-use crate::sim::DecisionKind;
-use crate::sim::{Address, ProtocolEvent, Reaction, Reason, Role};
+use crate::sim::{Address, DecisionKind, ProtocolEvent, Reaction, Reason, Role};
 
 /// The round in a reply that acknowledges none. Each leader counts its rounds from 1.
 const NO_ROUND: u64 = 0;

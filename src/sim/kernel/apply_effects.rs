@@ -3,14 +3,12 @@
 
 use std::ops::RangeInclusive;
 
-use super::AwaitingLeader;
-use super::Kernel;
 use super::host::{HostEffect, TimerKey};
 use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
+use super::{AwaitingLeader, Kernel};
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, ClientEffect, ClientTimer, HealthMessage, Outcome};
-use crate::sim::model::node_runtime_state::ArmedTimer;
-use crate::sim::model::node_runtime_state::SendCauses;
+use crate::sim::model::node_runtime_state::{ArmedTimer, SendCauses};
 use crate::sim::protocol::trace_events::ProtocolEvent;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::Span;

@@ -4,8 +4,7 @@ use std::any::Any;
 
 use super::Kernel;
 use super::host::protocol_host::ProtocolHost;
-use crate::sim::Address;
-use crate::sim::{Instant, Protocol, Sim};
+use crate::sim::{Address, Instant, Protocol, Sim};
 
 /// The configuration, states and clocks of the nodes that run protocol `P`. Nodes are numbered from
 /// 1. Of an equivocating node, this is the first instance.

@@ -3,16 +3,14 @@
 
 use smallvec::SmallVec;
 
-use super::Kernel;
 use super::host::MessageHandle;
 use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
-use super::{HandledEvent, draws};
+use super::{HandledEvent, Kernel, draws};
 use crate::sim::address::Address;
 use crate::sim::client::HealthMessage;
 use crate::sim::injection::fault_primitive::Direction;
 use crate::sim::model::network::Overlay;
-use crate::sim::model::node_runtime_state::HeldMessage;
-use crate::sim::model::node_runtime_state::SendCauses;
+use crate::sim::model::node_runtime_state::{HeldMessage, SendCauses};
 use crate::sim::names::Draft;
 use crate::sim::protocol::outbox::RULES_AFTER_0_7;
 use crate::sim::rng::{Identity, Purpose};

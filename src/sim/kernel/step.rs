@@ -1,11 +1,10 @@
 //! One simulation step: finds the recipient of the next event, and handles, queues or drops the
 //! event.
 
-use super::Kernel;
 use super::faults::disk_writes::WRITEBACK_DELAY;
 use super::host::{HostEvent, TimerKey};
 use super::schedule::pending_event::{Envelope, Payload, PendingEvent};
-use super::{HandledEvent, draws};
+use super::{HandledEvent, Kernel, draws};
 use crate::sim::address::Address;
 use crate::sim::client::{ClientEvent, ClientTimer, HealthMessage};
 use crate::sim::injection::fault_primitive::{Direction, FaultId};

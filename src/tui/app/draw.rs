@@ -1,25 +1,18 @@
 //! Draws one frame from the application state, without modifying it.
 
-use std::borrow::Cow;
-
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Margin, Position, Rect};
+use ratatui::layout::{Margin, Rect};
 use ratatui::style::{Color, Style};
-use tui_input::Input;
 use unicode_width::UnicodeWidthStr;
 
+use super::prompts::draw_prompt;
 use super::small_window::Notice;
 use super::state::{Overlay, State};
 use crate::english;
-use crate::talks::audience_votes;
 use crate::talks::deck::Shown;
 use crate::tui::input::action::Action;
-use crate::tui::input::command::{Command, NUDGES};
-use crate::tui::lab::comparison_menu::unfinished_setting;
 use crate::tui::lab::{Lab, choose_overview};
-use crate::tui::manual;
-use crate::tui::overlays::modal_prompts::{Ask, Prompt};
-use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share_token};
+use crate::tui::overlays::{explanation, help, palette, share_token};
 use crate::tui::overview::details::Details;
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::overview::side_by_side;
@@ -31,15 +24,14 @@ use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
 use crate::tui::views::view_inputs::{Drawn, Hit, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::cells;
 use crate::tui::widgets::drawing::{clear_area, put};
-use crate::tui::widgets::key_row::{KeyHint, KeySpot};
-use crate::tui::widgets::paragraphs::{Prose, split_bottom, split_top, wrapped};
+use crate::tui::widgets::key_row::KeySpot;
+use crate::tui::widgets::paragraphs::{split_bottom, split_top, wrapped};
 use crate::tui::widgets::spans::draw_rows;
-use crate::tui::widgets::styled_row::{Row, clip};
+use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
-use crate::tui::widgets::{key_row, menu, spans};
-use crate::tui::{boards, exercise, home, incident, overview, slide, views};
+use crate::tui::widgets::{cells, key_row, spans};
+use crate::tui::{boards, exercise, home, incident, manual, overview, slide, views};
 
 /// On a narrower screen, the status message gets two rows instead of one.
 const ONE_ROW_MESSAGE_WIDTH_MIN: u16 = 110;
@@ -360,164 +352,6 @@ fn page_footer(context: &Context<'_>, offers: &[Offer]) -> Footer {
     };
     let (needed, optional) = offers.split_at(needed_count);
     Footer::new(context, context.key_hints(needed), context.key_hints(optional))
-}
-
-fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
-    match prompt {
-        Prompt::Variant(digit) => {
-            let menu = (*digit, state.app().variant_index);
-            fault_variant_menu::draw(&state.context(), menu, area, buf, drawn);
-        }
-        Prompt::Text { ask, input, wrong: error } => {
-            draw_question(state, *ask, error.as_deref(), area, buf);
-            drawn.cursor = Some(draw_typed_text(&state.theme, *ask, input, area, buf));
-        }
-        Prompt::Leave(action) => draw_leave_prompt(state, *action, area, buf, drawn),
-        Prompt::Branch { .. } | Prompt::Other { .. } => {
-            draw_list_prompt(state, prompt, area, buf, drawn);
-        }
-    }
-}
-
-/// Draws a text prompt's question, or the error in its last answer, and a `>` in the last row.
-fn draw_question(state: &State, ask: Ask, error: Option<&str>, area: Rect, buf: &mut Buffer) {
-    let mut prose = Prose::new(&state.theme, area.width);
-    match error {
-        Some(error) => prose.add_paragraph(0, StyleRole::Error, error),
-        None => prose.add_paragraph(0, StyleRole::Accent, &question(state, ask)),
-    }
-    prose.add_paragraph(0, StyleRole::Accent, ">");
-    draw_at_bottom(state, prose, area, buf);
-}
-
-/// Returns a text prompt's question, adapted to the open incident or talk.
-fn question(state: &State, ask: Ask) -> Cow<'static, str> {
-    let player = state.lab.as_ref().and_then(|lab| lab.incident.shown());
-    match ask {
-        Ask::Time if let Some(player) = player => {
-            format!("Go to which time? From {}.", player.incident.describe_period()).into()
-        }
-        Ask::Hands if let Some(presenter) = state.presenter() => {
-            audience_votes::prompt(presenter.answer_count()).into()
-        }
-        _ => ask.question().into(),
-    }
-}
-
-/// Draws what the user has typed after the `>` in the last row. Returns the cursor's position.
-fn draw_typed_text(
-    theme: &Theme,
-    ask: Ask,
-    input: &Input,
-    area: Rect,
-    buf: &mut Buffer,
-) -> Position {
-    let line = Rect { x: area.x + 2, y: area.bottom() - 1, width: area.width - 2, height: 1 };
-    let width = usize::from(line.width) - 1;
-    let scroll = input.visual_scroll(width);
-
-    // Show audience vote counts as dots while the speaker types them, so that the audience cannot
-    // see how others voted.
-    let visible = input.value().chars().skip(scroll);
-    let text: String = match ask {
-        Ask::Hands => visible.map(|c| if c == ' ' { c } else { '•' }).collect(),
-        _ => visible.collect(),
-    };
-    put(buf, line, 0, &text, theme.ink(StyleRole::Text));
-
-    let cursor = input.visual_cursor().saturating_sub(scroll).min(width) as u16;
-    Position::new(line.x + cursor, line.y)
-}
-
-/// Draws the menu of branches or of comparisons.
-fn draw_list_prompt(
-    state: &State,
-    prompt: &Prompt,
-    area: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
-    let Some((title, items, selected)) = prompt.list(&state.app().comparison_groups) else {
-        return;
-    };
-    let note = comparison_note(&state.context(), prompt, selected).unwrap_or_default();
-    let rows = menu::draw(&state.theme, (title, &items, selected), &note, area, buf);
-    *drawn = Drawn { rows, ..Drawn::default() };
-}
-
-/// Returns the note on the menu of comparisons, which names the keys that change a setting.
-fn comparison_note(context: &Context<'_>, prompt: &Prompt, selected: usize) -> Option<String> {
-    let Prompt::Other { items, .. } = prompt else { return None };
-
-    let needs_value = items.get(selected).and_then(unfinished_setting).is_some();
-    let nudge_keys = NUDGES.map(|command| context.hints().name(command)).join(" ");
-    if needs_value && !nudge_keys.trim().is_empty() {
-        return Some(format!(" {nudge_keys} make it smaller or larger, Enter asks for a value "));
-    }
-
-    let search_key = context.hints().name(Command::PALETTE);
-    if search_key.is_empty() {
-        return None;
-    }
-    Some(format!(" {search_key} changes any other setting "))
-}
-
-fn draw_leave_prompt(
-    state: &State,
-    action: Action,
-    area: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
-    let theme = &state.theme;
-    let question = leave_question(state, action);
-
-    let key_rows = key_row::wrap(Row::new(theme), &question.answers, area.width.into());
-    let (_, keys_area) = split_bottom(area, key_rows.len() as u16);
-    clear_area(theme, keys_area, buf);
-    let above_keys = state.context().draw_keys(&key_rows, area, buf, drawn);
-
-    let mut prose = Prose::new(theme, area.width);
-    prose.add_paragraph(0, StyleRole::Accent, question.text);
-    draw_at_bottom(state, prose, above_keys, buf);
-}
-
-struct LeaveQuestion {
-    text: &'static str,
-    answers: Vec<KeyHint>,
-}
-
-/// Says what is at stake if `action` is carried out, and names the keys that answer.
-fn leave_question(state: &State, action: Action) -> LeaveQuestion {
-    let is_quit = action == Action::Quit;
-    let agree_label = if is_quit { "quit" } else { "discard it and continue" };
-    let agree = (state.keymap.key(action), agree_label.to_owned());
-    let save = (state.keymap.key(Action::Share), "save the run".to_owned());
-    let cancel = ("Esc".to_owned(), "cancel".to_owned());
-
-    if is_quit && state.is_presenting() {
-        return LeaveQuestion { text: "End the talk?", answers: vec![agree, save, cancel] };
-    }
-    if let Some(text) = state.app().unsaved_work()
-        && !state.has_unsaved_run()
-    {
-        return LeaveQuestion { text, answers: vec![agree, cancel] };
-    }
-    let text = if state.lab.as_deref().is_some_and(Lab::is_only_earlier_unsaved) {
-        "The run from before the change isn't saved yet."
-    } else if state.is_in_lab() {
-        "This run isn't saved yet."
-    } else {
-        "The open run isn't saved yet."
-    };
-    LeaveQuestion { text, answers: vec![agree, save, cancel] }
-}
-
-/// Draws `prose` at the bottom of `area`, clearing the rows that it covers.
-fn draw_at_bottom(state: &State, prose: Prose<'_>, area: Rect, buf: &mut Buffer) {
-    let (_, bottom) = split_bottom(area, prose.height());
-    clear_area(&state.theme, bottom, buf);
-    prose.draw(bottom, buf);
 }
 
 /// Returns text for screen readers: the current toast, or the main statement of the screen in front.

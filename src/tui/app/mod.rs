@@ -15,6 +15,7 @@ pub mod draw;
 mod keys;
 mod lesson_layout_lint;
 pub mod mouse_and_arrows;
+mod prompts;
 #[cfg(feature = "terminal")]
 pub(crate) mod recording;
 mod scrolling;

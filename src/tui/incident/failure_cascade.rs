@@ -5,8 +5,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::screen_layout::{View, section_heading};
 use super::user_faults::UserFault;
-use crate::incidents::Occurrence;
-use crate::incidents::{IncidentRun, Role, Step};
+use crate::incidents::{IncidentRun, Occurrence, Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::sim::collections::Sort;
 use crate::tui::widgets::scroll::Viewport;

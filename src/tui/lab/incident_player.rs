@@ -2,20 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::incidents::{Incident, IncidentRun, Playhead, Rerun, TRIP_US, failing_part};
+use crate::incidents::{Incident, IncidentRun, Playhead, Rerun};
 use crate::lab::session::service_samples::PERIOD;
-use crate::lab::{Scenario, Seek, Session};
-use crate::sim::{Address, Instant, Span};
-use crate::tui::lab::Lab;
+use crate::lab::{Scenario, Session};
+use crate::sim::{Address, Instant};
 use crate::tui::lab::playback_speed::EventProximity;
 use crate::tui::lab::repair::Repairs;
-use crate::tui::views::view_inputs::Selection;
 
 /// Number of steps simulated between checks of the frame deadline.
-const STEPS_PER_SLICE: u64 = 256;
-/// A session that is at most this many samples behind the story catches up with it at once.
-const LAG_MAX: usize = 10;
-
+pub(super) const STEPS_PER_SLICE: u64 = 256;
 /// Automatic playback is slow within this many simulated seconds of the incident's nearest event.
 const NEAR_EVENT_SECS: usize = 2;
 /// Beyond this distance from that event, it is fast.
@@ -83,9 +78,9 @@ pub(crate) struct IncidentPlayer {
     /// Where the story is, unless a lesson or a talk controls time. The session follows it.
     pub playhead: Playhead,
     /// The sample at which the session was left. If it is elsewhere, something else has moved it.
-    session_sample: usize,
+    pub(super) session_sample: usize,
     /// The run of the session's scenario and seed, if that is stored.
-    stored: Option<IncidentRun>,
+    pub(super) stored: Option<IncidentRun>,
     /// How far the request on the map has got, or `None` while it rests.
     pub trip_us: Option<u64>,
     /// Whether even the baseline is told with only the title of each step.
@@ -216,7 +211,7 @@ impl IncidentPlayer {
     }
 
     /// Returns the playhead that tells the first sentence, just before the steps at `sample`.
-    fn playhead_at_opening(&self, run: &IncidentRun, sample: usize) -> Playhead {
+    pub(super) fn playhead_at_opening(&self, run: &IncidentRun, sample: usize) -> Playhead {
         Playhead::opening(run, sample, &self.opening())
     }
 
@@ -303,7 +298,7 @@ impl IncidentPlayer {
         self.simulated(session)
     }
 
-    fn simulated(&self, session: &Session) -> IncidentRun {
+    pub(super) fn simulated(&self, session: &Session) -> IncidentRun {
         let samples = session.samples_ahead();
         match self.repairs.as_ref().and_then(|repairs| repairs.past.as_ref()) {
             Some(past) if samples.len() <= past.current_sample() + 1 => past.clone(),
@@ -311,7 +306,7 @@ impl IncidentPlayer {
         }
     }
 
-    fn has_work(&self) -> bool {
+    pub(super) fn has_work(&self) -> bool {
         self.pending_seek.is_some() || self.trip_us.is_some() || self.next_needed_rerun().is_some()
     }
 
@@ -333,7 +328,7 @@ impl IncidentPlayer {
 
     /// Simulates a short stretch of a rerun that the screen is waiting for. Returns `false` if no
     /// rerun is needed.
-    fn advance_rerun(&mut self) -> bool {
+    pub(super) fn advance_rerun(&mut self) -> bool {
         let Some(what_ifs) = self.next_needed_rerun() else { return false };
         let incident = self.incident;
 
@@ -360,7 +355,7 @@ impl IncidentPlayer {
     }
 
     /// Returns where a seek leads in `run`, or `None` until the simulation has got that far.
-    fn seek_destination(
+    pub(super) fn seek_destination(
         &self,
         target: SeekTarget,
         run: &IncidentRun,
@@ -394,7 +389,7 @@ impl IncidentPlayer {
     }
 
     /// Returns the sample at which the story of `run` begins, or `None` until that is simulated.
-    fn opening_sample(&self, run: &IncidentRun) -> Option<usize> {
+    pub(super) fn opening_sample(&self, run: &IncidentRun) -> Option<usize> {
         let has_other_settings =
             !self.compared_what_ifs.is_empty() || self.typed_settings.is_some();
         if has_other_settings {
@@ -420,225 +415,6 @@ impl IncidentPlayer {
             Some(distance) if distance <= NEAR_EVENT_SECS => EventProximity::High,
             Some(distance) if distance > FAR_FROM_EVENT_SECS => EventProximity::Low,
             _ => EventProximity::Normal,
-        }
-    }
-}
-
-impl Lab {
-    /// Returns whether an incident's story is in front, and not a text page or a selected step.
-    pub(in crate::tui) fn is_telling_story(&self) -> bool {
-        let Some(player) = self.incident.shown() else { return false };
-        let is_story_page = matches!(player.page, Page::Cascade | Page::Chart | Page::Summary);
-        self.user_controls_time() && is_story_page && player.selected.is_none()
-    }
-
-    #[cfg(feature = "terminal")]
-    pub(crate) fn tell_briefly(&mut self, is_brief: bool) {
-        if let Some(player) = self.incident.shown_mut() {
-            player.is_brief = is_brief;
-        }
-    }
-
-    /// Leaves the story for the service graph, and selects the failing part if nothing is selected.
-    pub(in crate::tui) fn park_incident(&mut self) {
-        if self.selection() == Selection::Nothing
-            && let Some(player) = self.incident.shown_mut()
-        {
-            player.opened_on = failing_part(&self.session);
-            self.aim = player.opened_on.map_or(Selection::Nothing, Selection::Member);
-        }
-        self.incident.swap();
-    }
-
-    /// Returns whether something is selected, other than by `park_incident` or a lesson.
-    pub(in crate::tui) fn has_own_selection(&self) -> bool {
-        let opened_on = self.incident.player().and_then(|player| player.opened_on);
-        let preselected =
-            opened_on.or_else(|| self.leading_exercise()?.tutor().selects(self.session()));
-        match self.selection() {
-            Selection::Nothing => false,
-            Selection::Member(member) => Some(member) != preselected,
-            _ => true,
-        }
-    }
-
-    /// Returns from the service graph to the story.
-    pub(in crate::tui) fn resume_incident(&mut self) {
-        self.incident.swap();
-        self.aim = Selection::Nothing;
-        if let Some(player) = self.incident.shown_mut() {
-            player.opened_on = None;
-        }
-    }
-
-    /// Returns the sample that the incident view shows.
-    pub(in crate::tui) fn shown_sample(&self) -> usize {
-        match self.incident.shown() {
-            Some(player) if self.user_controls_time() => player.playhead.at,
-            _ => sample_at(self.session.clock()),
-        }
-    }
-
-    /// Moves the story to a sample, which the session then follows.
-    pub(in crate::tui) fn show_sample(&mut self, at: usize) {
-        if let Some(player) = self.incident.shown_mut() {
-            player.playhead = Playhead::at(&player.known_run(&self.session), at);
-        }
-    }
-
-    /// Returns whether the session must be simulated ahead to learn what the story tells next.
-    fn looks_ahead(&self) -> bool {
-        let Some(player) = self.incident.shown() else { return false };
-        let is_stored = player.stored.is_some() && self.session.commands().is_empty();
-        self.user_controls_time()
-            && !is_stored
-            && self.session.frontier().at <= player.incident.end()
-    }
-
-    fn is_apart_from_story(&self) -> bool {
-        !self.is_in_manual_mode() && self.shown_sample() != sample_at(self.session.clock())
-    }
-
-    pub(super) fn has_incident_work(&self) -> bool {
-        self.looks_ahead()
-            || self.is_apart_from_story()
-            || self.incident.shown().is_some_and(IncidentPlayer::has_work)
-    }
-
-    /// Moves the session a little towards the story. Returns whether it had anywhere to go.
-    fn follow_story(&mut self) -> bool {
-        if !self.is_apart_from_story() {
-            return false;
-        }
-
-        // Seek over what has been simulated already, and then simulate a slice of the remainder.
-        let now = self.session.clock();
-        let target = time_of_sample(self.shown_sample());
-        let seek_time = target.min(self.session.frontier().at);
-        let is_far_behind = sample_at(seek_time) > sample_at(now) + LAG_MAX;
-        if target < now || is_far_behind {
-            self.session.seek(Seek::Time(seek_time));
-        }
-        self.session.advance_to(target.max(self.session.clock()), STEPS_PER_SLICE);
-
-        if let Some(player) = self.incident.shown_mut() {
-            player.session_sample = sample_at(self.session.clock());
-        }
-        true
-    }
-
-    /// Brings the session to the story's minute, if that is quick. Returns whether it is there.
-    pub(in crate::tui) fn catch_up_with_story(&mut self) -> bool {
-        let last_simulated = sample_at(self.session.frontier().at.max(self.session.clock()));
-        while self.shown_sample() <= last_simulated + LAG_MAX && self.is_apart_from_story() {
-            self.follow_story();
-        }
-        self.refresh();
-        !self.is_apart_from_story()
-    }
-
-    /// Runs the background work until it is done or `out_of_time` returns `true`.
-    pub(super) fn work_on_incident(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        if self.incident.shown().is_none() {
-            return;
-        }
-
-        let position_before = self.session.position();
-        loop {
-            let has_worked = self.do_slice_of_incident_work();
-            if !has_worked || out_of_time() {
-                break;
-            }
-        }
-        if self.session.position() != position_before {
-            self.refresh();
-        }
-        self.complete_seek();
-    }
-
-    /// Does a little of the most urgent background work. Returns `false` if none is left.
-    fn do_slice_of_incident_work(&mut self) -> bool {
-        let Some(player) = self.incident.shown_mut() else { return false };
-        if player.advance_rerun() {
-            return true;
-        }
-        if self.looks_ahead() {
-            let is_done = self.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE);
-            if !is_done {
-                return true;
-            }
-        }
-        self.follow_story()
-    }
-
-    /// Completes a pending seek, once the simulation has got that far.
-    pub(in crate::tui) fn complete_seek(&mut self) {
-        let user_controls_time = self.user_controls_time();
-        let Some(player) = self.incident.shown_mut() else { return };
-        let Some(target) = player.pending_seek else { return };
-        let run = player.known_run(&self.session);
-        let Some(destination) =
-            player.seek_destination(target, &run, &self.session, user_controls_time)
-        else {
-            return;
-        };
-
-        player.pending_seek = None;
-        player.selected = None;
-        player.playhead = destination;
-        let shows_request = user_controls_time && !run.incident.request.is_empty();
-        player.trip_us = if shows_request { Some(0) } else { None };
-        if player.page == Page::Summary {
-            player.open(Page::Cascade);
-        }
-
-        // A lesson or a talk shows the session's time, so the session has to move too.
-        if !user_controls_time {
-            let at = time_of_sample(destination.at);
-            self.seek(Seek::Time(at));
-            self.session.advance_to(at, u64::MAX);
-            self.refresh();
-        }
-        self.stop_at_end();
-    }
-
-    /// Plays the story and the request on the map.
-    pub(super) fn play_story(&mut self, real_us: u64) {
-        let Some(player) = self.incident.shown_mut() else { return };
-        // A request always finishes its trip, but the next one starts only while the story plays.
-        player.trip_us = match player.trip_us {
-            Some(trip_us) if trip_us + real_us < TRIP_US => Some(trip_us + real_us),
-            _ if self.running => Some(0),
-            _ => None,
-        };
-
-        if self.running && player.pending_seek.is_none() {
-            let run = player.known_run(&self.session);
-            let is_whole = player.is_whole(&self.session);
-            let Span(elapsed_us) = self.pace.due(real_us);
-            player.playhead.play(&run, is_whole, elapsed_us);
-            self.stop_at_end();
-        }
-    }
-
-    /// Stops playback at the end of the incident, and shows the summary.
-    pub(super) fn stop_at_end(&mut self) {
-        let user_controls_time = self.user_controls_time();
-        let Some(player) = self.incident.shown_mut() else { return };
-        if !user_controls_time {
-            if self.session.clock() >= player.incident.end() {
-                self.running = false;
-            }
-            return;
-        }
-
-        let run = player.known_run(&self.session);
-        if player.playhead.is_over(&run, player.is_whole(&self.session)) {
-            self.running = false;
-            player.trip_us = None;
-            if matches!(player.page, Page::Cascade | Page::Chart) {
-                player.open(Page::Summary);
-            }
         }
     }
 }

@@ -3,6 +3,7 @@
 //! The user commands that change the run are in `inject_heal_seek`.
 
 mod accessors;
+mod analysis;
 pub(crate) mod attempt;
 mod attempt_page;
 pub mod auto_speed;
@@ -18,6 +19,7 @@ pub(crate) mod explained;
 mod fault_targeting;
 mod follower;
 mod from_slide;
+mod incident_playback;
 pub(crate) mod incident_player;
 mod inject_heal_seek;
 mod lab_experiments;
@@ -66,27 +68,18 @@ use crate::incidents::Incident;
 use crate::lab::assessment::Assessment;
 use crate::lab::{Fault, FaultStatus, Kind, Milestone, Origin, RUN_MAX, Session};
 use crate::narration::subject::Subject;
-use crate::oracles::Severity;
 use crate::oracles::{Finding, Signal};
 use crate::sim::{Address, EventId, Instant, Span, WorldSnapshot};
 use crate::talks::format::Homework;
 use crate::tui::lab::explained::Explanations;
 use crate::tui::lab::incident_player::{IncidentMode, IncidentPlayer};
 use crate::tui::lab::lesson_controller::LessonController;
-use explained::Explained;
 
-/// Number of steps that cause analysis simulates between checks of the frame deadline.
-const ANALYSIS_SLICE: u64 = 2_048;
-/// The same for the reruns that share a frame with playback.
-const ATTRIBUTION_SLICE: u64 = 64;
 /// Playback stops after this many trace records, because record IDs have 32 bits.
 const RECORDS_MAX: u32 = 4_000_000_000;
 /// Maximum virtual time for which a message is on screen. Without this limit, each frame at a high
 /// speed would read much of the trace.
 const MESSAGE_LINGER_MAX: Span = Span::millis(600);
-/// Maximum number of explanations (causal chains from fault to failure) that are cached.
-const CACHED_CHAINS_MAX: usize = 64;
-
 /// An open run and its display state.
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each says one thing of what is shown")]
@@ -347,32 +340,6 @@ impl Lab {
         self.comparison().is_some_and(|comparison| !comparison.is_there(&self.session))
     }
 
-    /// Returns whether the search for a fix is still running.
-    pub fn seeks_help(&self) -> bool {
-        self.remedy_search().is_some_and(|search| !search.is_done())
-    }
-
-    /// Starts searching for a change that would have prevented `finding`, an error or failure whose
-    /// causes have been analysed.
-    pub(super) fn search_for_fix(&mut self, finding: &Finding) {
-        // A task of the course has named the defence, and the search might prefer a partial one.
-        if self.has_reached_goal() {
-            return;
-        }
-        let chain = self.chains.iter().find(|chain| chain.finding.same(finding));
-        self.helps = chain.and_then(|chain| RemedySearch::begin(&self.session, chain));
-    }
-
-    /// Returns whether the latest explanation is still current, and found nothing to fix.
-    pub(crate) fn has_nothing_to_fix(&self) -> bool {
-        let Some(finding) = self.finding_in_question() else { return true };
-        if finding.grade == Severity::Deviation {
-            return true;
-        }
-        let Some(latest) = self.chains.first() else { return false };
-        latest.finding.property == finding.property && latest.faults.is_empty()
-    }
-
     /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
     /// stops early when `out_of_time` returns `true`, so that the next frame is not late.
     pub fn tick(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
@@ -382,18 +349,6 @@ impl Lab {
         self.look_ahead_to_goal(out_of_time);
         self.search_trigger();
         self.advance_attribution(out_of_time);
-    }
-
-    /// Works on the reruns that mark the causes.
-    fn advance_attribution(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        // One slice is done even in a full frame, or playback at full speed would starve the reruns.
-        while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
-            self.limits.attribution_events -= ATTRIBUTION_SLICE;
-            self.attribution.work(&self.session, ATTRIBUTION_SLICE);
-            if out_of_time() {
-                break;
-            }
-        }
     }
 
     /// Returns whether the run has reached its maximum length. The limit exists because the client
@@ -406,119 +361,6 @@ impl Lab {
     /// Returns whether the lesson has paused the run to wait for the learner.
     pub fn held_by_lesson(&self) -> bool {
         self.exercise().is_some_and(|exercise| !exercise.runs())
-    }
-
-    /// Works on the cause analysis, or else on the search for a fix that follows it.
-    fn advance_analysis(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        let Some(mut analysis) = self.inquiry.take() else {
-            self.advance_remedy_search(out_of_time);
-            return;
-        };
-
-        let done_before = analysis.progress().done;
-        let mut is_complete = analysis.work(ANALYSIS_SLICE).is_complete();
-        while !is_complete && !out_of_time() {
-            is_complete = analysis.work(ANALYSIS_SLICE).is_complete();
-        }
-
-        let chain = analysis.chain();
-        let finding = chain.finding.clone();
-        self.cache_chain(chain);
-
-        let has_brief = self.why.briefs.iter().any(|brief| brief.finding == finding);
-        if is_complete || !has_brief || analysis.progress().done != done_before {
-            self.update_briefs(&analysis, &finding);
-        }
-
-        if is_complete {
-            self.finish_analysis(&analysis, &finding);
-        } else {
-            self.inquiry = Some(analysis);
-        }
-    }
-
-    fn advance_remedy_search(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
-        let Some(search) = &mut self.helps else { return };
-        if search.is_done() {
-            return;
-        }
-        loop {
-            let is_done = search.work(&self.session, &self.chains, ANALYSIS_SLICE);
-            if is_done || out_of_time() {
-                break;
-            }
-        }
-    }
-
-    /// Makes `chain` the newest explanation, and drops those that it makes redundant. It can
-    /// explain several related failures, so it may replace more than one.
-    fn cache_chain(&mut self, chain: Chain) {
-        let is_superseded = |cached: &Chain| {
-            cached.finding.same(&chain.finding)
-                || chain.failures.iter().any(|failure| failure.same(&cached.finding))
-        };
-        self.chains.retain(|cached| !is_superseded(cached));
-        self.chains.insert(0, chain);
-        self.chains.truncate(CACHED_CHAINS_MAX);
-    }
-
-    /// Writes the short explanation of the newest chain anew, and drops those of uncached chains.
-    fn update_briefs(&mut self, analysis: &CauseAnalysis, finding: &Finding) {
-        let older_chains = &self.chains[1..];
-        self.why
-            .briefs
-            .retain(|brief| older_chains.iter().any(|chain| chain.finding == brief.finding));
-
-        let brief = analysis.brief(&self.session);
-        self.why.briefs.push(Explained::new(&self.session, finding.clone(), brief));
-    }
-
-    /// Follows the complete analysis of `finding` with another analysis, or the search for a fix.
-    fn finish_analysis(&mut self, analysis: &CauseAnalysis, finding: &Finding) {
-        // Some failures occur even without the faults that the analysis blamed. If the user asked
-        // about one of those, it has another cause, so start a new analysis.
-        if let Some(unexplained) = analysis.rest()
-            && let Some(question) = self.why.questions.open_question()
-            && unexplained.holds(&question.asked)
-        {
-            self.chains[0].failures.retain(|failure| !unexplained.holds(failure));
-            self.inquiry = Some(CauseAnalysis::of_rest(&self.session, &unexplained));
-            return;
-        }
-
-        // Discard an explanation that found no fault, unless an oracle (correctness checker)
-        // reported its error. Any other error without a fault is routine, and the protocol
-        // masked it.
-        self.chains.retain(|chain| !chain.faults.is_empty() || chain.finding.is_from_oracle());
-        self.search_for_fix(finding);
-    }
-
-    pub(super) fn is_explained_here(&self) -> bool {
-        self.why.moment == Some((self.session.clock(), self.session.digest()))
-    }
-
-    /// Drops the explanations of any other moment. Their counts, and even their causes, may have
-    /// changed since.
-    pub(super) fn forget_outdated_explanations(&mut self) {
-        if self.is_explained_here() {
-            return;
-        }
-        self.why.moment = Some((self.session.clock(), self.session.digest()));
-        self.why.briefs.clear();
-        self.chains.clear();
-        self.cancel_analysis();
-    }
-
-    /// Drops the cause analysis and the search for a fix.
-    fn cancel_analysis(&mut self) {
-        self.inquiry = None;
-        self.helps = None;
-    }
-
-    /// Returns the short explanation of the chain that the user asked about last.
-    pub(crate) fn explanation(&self) -> Option<&Explained> {
-        let chain = self.chains.first()?;
-        self.why.briefs.iter().rfind(|brief| brief.finding == chain.finding)
     }
 
     /// Returns the least simulated time for which a message is on screen, so that the eye can

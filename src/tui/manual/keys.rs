@@ -4,8 +4,7 @@ use ratatui::layout::Rect;
 
 use crate::lab::text::message_fields;
 use crate::lab::text::values::ValueNames;
-use crate::tui::lab::Lab;
-use crate::tui::lab::SelectedMessage;
+use crate::tui::lab::{Lab, SelectedMessage};
 use crate::tui::screen_context::{Context, manual_offers};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::canvas::Canvas;

@@ -53,11 +53,10 @@ use crate::incidents::builtin_summaries::Incident;
 use crate::lab::{Fault, FaultStatus};
 use crate::sim::{Address, EventId};
 use crate::tui::overview::footer::failure_class_keys;
-use crate::tui::widgets::cells;
-use crate::tui::widgets::key_row;
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::Theme;
+use crate::tui::widgets::{cells, key_row};
 
 use crate::tui::views::cluster_title;
 use crate::tui::widgets::paragraphs::{split_bottom, split_top};

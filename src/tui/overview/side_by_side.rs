@@ -6,33 +6,30 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::client_status;
 use super::contrast::Runs;
 use super::headline::Headline;
 use super::headline::layout::{Aside, wrap_explanation};
 use super::summary::RunSummary;
 use super::talk_slides::{Page, caption};
 use super::{
-    Controls, Picture, RowAllocator, draw_header, draw_headline, draw_key_hints, draw_notice,
-    draw_topology,
+    Controls, Picture, RowAllocator, client_status, draw_header, draw_headline, draw_key_hints,
+    draw_notice, draw_topology,
 };
 use crate::english;
 use crate::incidents::builtin_summaries::Incident;
 use crate::lab::text::fault_descriptions;
 use crate::lab::text::trace_record::{Tense, sentence};
 use crate::lab::{ComparisonRun, Names, Session};
-use crate::sim::Instant;
-use crate::sim::{EventId, Span};
+use crate::sim::{EventId, Instant, Span};
 use crate::tui::views::sequence_diagram;
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::assessment_text::fate;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::cells;
 use crate::tui::widgets::event_glyphs::{format_over_bound, instant, span};
 use crate::tui::widgets::key_row::KeySpot;
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{big_text, styled_row};
+use crate::tui::widgets::{big_text, cells, styled_row};
 
 /// Minimum width per run for showing diagrams side by side.
 const RUN_WIDTH_MIN: u16 = 38;

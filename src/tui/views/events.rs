@@ -12,10 +12,9 @@ use crate::english;
 use crate::lab::scenario::facts::TimerPurpose;
 use crate::lab::{Kind, Milestone, MilestoneEvent, Session};
 use crate::oracles::Severity;
-use crate::sim::Span;
 use crate::sim::{
     CallEvent, CausalParent, ClientReport, DropReason, EventId, EventKind, FaultId, Instant,
-    MessageClass, ProtocolEvent, Record, Role,
+    MessageClass, ProtocolEvent, Record, Role, Span,
 };
 pub use crate::tui::widgets::event_glyphs::describe;
 use crate::tui::widgets::styled_row::{Row, rows};

@@ -32,8 +32,7 @@ pub use crate::compat::moved::tui_views::*;
 use crate::english;
 use crate::lab::session::track_service_calls::Phase;
 use crate::lab::{Kind, Milestone, Session};
-use crate::sim::EventId;
-use crate::sim::{CrashDurability, NodeSnapshot};
+use crate::sim::{CrashDurability, EventId, NodeSnapshot};
 
 /// Maximum number of trace records that a view reads per frame. Older ones are ignored.
 pub(super) const RECORDS_READ_MAX: usize = 6_000;

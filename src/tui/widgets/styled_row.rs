@@ -12,10 +12,9 @@ use super::theme::{StyleRole, Theme};
 use crate::english;
 use crate::sim::Instant;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::cells;
 use crate::tui::widgets::key_row::KeySpot;
-use crate::tui::widgets::spans;
 use crate::tui::widgets::spans::Spans;
+use crate::tui::widgets::{cells, spans};
 
 /// Builder for one row of styled text, filled from left to right.
 #[derive(Clone, Debug)]

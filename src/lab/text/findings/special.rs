@@ -5,8 +5,7 @@ use crate::english;
 use crate::lab::text::statements;
 use crate::oracles::Subject;
 use crate::oracles::finding_facts::{self, Evidence};
-use crate::sim::event_and_timer_text::note_text;
-use crate::sim::event_and_timer_text::short_serial;
+use crate::sim::event_and_timer_text::{note_text, short_serial};
 use crate::sim::{Address, ClientReport, EventKind, Instant, Op, Outcome, ProtocolEvent, Record};
 
 pub(super) fn invented_value(evidence: &Evidence<'_>) -> Option<String> {

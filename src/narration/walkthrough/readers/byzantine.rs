@@ -10,10 +10,9 @@ use crate::narration::walkthrough::trace::{Message, Records, Trace, distinct};
 use crate::narration::walkthrough::verdict::STOPPED_AFTER;
 use crate::narration::walkthrough::{Fact, KeyEvent};
 use crate::protocols::message_facts::Tally;
-use crate::sim::Span;
 use crate::sim::collections::Sort;
 use crate::sim::names::Name;
-use crate::sim::{Address, DecisionKind as D, EventKind, ProtocolEvent as P, Record};
+use crate::sim::{Address, DecisionKind as D, EventKind, ProtocolEvent as P, Record, Span};
 
 /// The most time that is skipped for a clearer lie.
 const SKIP_MAX: Span = Span::secs(1);

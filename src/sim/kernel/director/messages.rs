@@ -1,7 +1,6 @@
 //! Drops, holds, duplicates and delivers chosen messages.
 
-use super::HeldByRule;
-use super::{Direction, Director, Miss, Rule};
+use super::{Direction, Director, HeldByRule, Miss, Rule};
 use crate::sim::collections::Sort;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::{Envelope, PendingEvent};

@@ -6,10 +6,9 @@
 use super::active_on_node::{ActiveProcessFault, ActiveRejection};
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;
-use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::HostEvent;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, PendingEvent};
-use crate::sim::kernel::{HandledEvent, draws};
+use crate::sim::kernel::{HandledEvent, Kernel, draws};
 use crate::sim::model::node_runtime_state::ProcessState;
 use crate::sim::protocol::service_events::{Exit, Rejection};
 use crate::sim::rng::{Identity, Purpose, mix};

@@ -12,8 +12,7 @@ use crate::sim::kernel::schedule::timer_map::Timers;
 use crate::sim::model::disk::{AnyDisk, Disk};
 use crate::sim::model::node_runtime_state::{ArmedTimer, CrashDurability};
 use crate::sim::protocol::outbox::Outbox;
-use crate::sim::protocol::service_events::Exit;
-use crate::sim::protocol::service_events::Rejection;
+use crate::sim::protocol::service_events::{Exit, Rejection};
 use crate::sim::protocol::signatures::ByzantineSigner;
 use crate::sim::protocol::{
     Event, Flip, MessageSummary, NodeStatus, Protocol, Report, TimerKind, WriteId,

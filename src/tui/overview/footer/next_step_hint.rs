@@ -6,7 +6,7 @@ use crate::faults;
 use crate::faults::Target;
 use crate::faults::classes::gray;
 use crate::narration::lab_experiments::{Comparison, LabExperiment};
-use crate::tui::input::{command::Command, keymap::Keymap};
+use crate::tui::input::{action, command::Command, keymap::Keymap};
 
 use crate::incidents::Repair;
 use crate::lab::Origin;
@@ -14,7 +14,6 @@ use crate::lab::assessment::{AssessedFault, State};
 use crate::lab::text::statements::stale_leader_question;
 use crate::oracles::{Finding, Subject};
 use crate::sim::FaultId;
-use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::overview::summary::RunSummary;
 

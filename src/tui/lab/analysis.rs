@@ -1,0 +1,171 @@
+//! Advances the cause analysis and the search for a fix between frames, and keeps their results.
+
+use super::Lab;
+use super::remedy_search::RemedySearch;
+
+use super::explained::Explained;
+use crate::causes::{CauseAnalysis, Chain};
+use crate::oracles::Finding;
+use crate::oracles::Severity;
+
+/// Number of steps that cause analysis simulates between checks of the frame deadline.
+const ANALYSIS_SLICE: u64 = 2_048;
+
+/// The same for the reruns that share a frame with playback.
+const ATTRIBUTION_SLICE: u64 = 64;
+
+/// Maximum number of explanations (causal chains from fault to failure) that are cached.
+const CACHED_CHAINS_MAX: usize = 64;
+
+impl Lab {
+    /// Returns whether the search for a fix is still running.
+    pub fn seeks_help(&self) -> bool {
+        self.remedy_search().is_some_and(|search| !search.is_done())
+    }
+
+    /// Starts searching for a change that would have prevented `finding`, an error or failure whose
+    /// causes have been analysed.
+    pub(in crate::tui) fn search_for_fix(&mut self, finding: &Finding) {
+        // A task of the course has named the defence, and the search might prefer a partial one.
+        if self.has_reached_goal() {
+            return;
+        }
+        let chain = self.chains.iter().find(|chain| chain.finding.same(finding));
+        self.helps = chain.and_then(|chain| RemedySearch::begin(&self.session, chain));
+    }
+
+    /// Returns whether the latest explanation is still current, and found nothing to fix.
+    pub(crate) fn has_nothing_to_fix(&self) -> bool {
+        let Some(finding) = self.finding_in_question() else { return true };
+        if finding.grade == Severity::Deviation {
+            return true;
+        }
+        let Some(latest) = self.chains.first() else { return false };
+        latest.finding.property == finding.property && latest.faults.is_empty()
+    }
+
+    /// Works on the reruns that mark the causes.
+    pub(super) fn advance_attribution(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+        // One slice is done even in a full frame, or playback at full speed would starve the reruns.
+        while self.attribution.is_busy() && self.limits.attribution_events >= ATTRIBUTION_SLICE {
+            self.limits.attribution_events -= ATTRIBUTION_SLICE;
+            self.attribution.work(&self.session, ATTRIBUTION_SLICE);
+            if out_of_time() {
+                break;
+            }
+        }
+    }
+
+    /// Works on the cause analysis, or else on the search for a fix that follows it.
+    pub(super) fn advance_analysis(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+        let Some(mut analysis) = self.inquiry.take() else {
+            self.advance_remedy_search(out_of_time);
+            return;
+        };
+
+        let done_before = analysis.progress().done;
+        let mut is_complete = analysis.work(ANALYSIS_SLICE).is_complete();
+        while !is_complete && !out_of_time() {
+            is_complete = analysis.work(ANALYSIS_SLICE).is_complete();
+        }
+
+        let chain = analysis.chain();
+        let finding = chain.finding.clone();
+        self.cache_chain(chain);
+
+        let has_brief = self.why.briefs.iter().any(|brief| brief.finding == finding);
+        if is_complete || !has_brief || analysis.progress().done != done_before {
+            self.update_briefs(&analysis, &finding);
+        }
+
+        if is_complete {
+            self.finish_analysis(&analysis, &finding);
+        } else {
+            self.inquiry = Some(analysis);
+        }
+    }
+
+    pub(super) fn advance_remedy_search(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+        let Some(search) = &mut self.helps else { return };
+        if search.is_done() {
+            return;
+        }
+        loop {
+            let is_done = search.work(&self.session, &self.chains, ANALYSIS_SLICE);
+            if is_done || out_of_time() {
+                break;
+            }
+        }
+    }
+
+    /// Makes `chain` the newest explanation, and drops those that it makes redundant. It can
+    /// explain several related failures, so it may replace more than one.
+    fn cache_chain(&mut self, chain: Chain) {
+        let is_superseded = |cached: &Chain| {
+            cached.finding.same(&chain.finding)
+                || chain.failures.iter().any(|failure| failure.same(&cached.finding))
+        };
+        self.chains.retain(|cached| !is_superseded(cached));
+        self.chains.insert(0, chain);
+        self.chains.truncate(CACHED_CHAINS_MAX);
+    }
+
+    /// Writes the short explanation of the newest chain anew, and drops those of uncached chains.
+    fn update_briefs(&mut self, analysis: &CauseAnalysis, finding: &Finding) {
+        let older_chains = &self.chains[1..];
+        self.why
+            .briefs
+            .retain(|brief| older_chains.iter().any(|chain| chain.finding == brief.finding));
+
+        let brief = analysis.brief(&self.session);
+        self.why.briefs.push(Explained::new(&self.session, finding.clone(), brief));
+    }
+
+    /// Follows the complete analysis of `finding` with another analysis, or the search for a fix.
+    fn finish_analysis(&mut self, analysis: &CauseAnalysis, finding: &Finding) {
+        // Some failures occur even without the faults that the analysis blamed. If the user asked
+        // about one of those, it has another cause, so start a new analysis.
+        if let Some(unexplained) = analysis.rest()
+            && let Some(question) = self.why.questions.open_question()
+            && unexplained.holds(&question.asked)
+        {
+            self.chains[0].failures.retain(|failure| !unexplained.holds(failure));
+            self.inquiry = Some(CauseAnalysis::of_rest(&self.session, &unexplained));
+            return;
+        }
+
+        // Discard an explanation that found no fault, unless an oracle (correctness checker)
+        // reported its error. Any other error without a fault is routine, and the protocol
+        // masked it.
+        self.chains.retain(|chain| !chain.faults.is_empty() || chain.finding.is_from_oracle());
+        self.search_for_fix(finding);
+    }
+
+    pub(in crate::tui) fn is_explained_here(&self) -> bool {
+        self.why.moment == Some((self.session.clock(), self.session.digest()))
+    }
+
+    /// Drops the explanations of any other moment. Their counts, and even their causes, may have
+    /// changed since.
+    pub(in crate::tui) fn forget_outdated_explanations(&mut self) {
+        if self.is_explained_here() {
+            return;
+        }
+        self.why.moment = Some((self.session.clock(), self.session.digest()));
+        self.why.briefs.clear();
+        self.chains.clear();
+        self.cancel_analysis();
+    }
+
+    /// Drops the cause analysis and the search for a fix.
+    pub(super) fn cancel_analysis(&mut self) {
+        self.inquiry = None;
+        self.helps = None;
+    }
+
+    /// Returns the short explanation of the chain that the user asked about last.
+    pub(crate) fn explanation(&self) -> Option<&Explained> {
+        let chain = self.chains.first()?;
+        self.why.briefs.iter().rfind(|brief| brief.finding == chain.finding)
+    }
+}

@@ -1,0 +1,230 @@
+//! Plays an incident's story in the lab, and keeps the session up with it.
+
+use super::incident_player::{IncidentPlayer, Page, STEPS_PER_SLICE, sample_at, time_of_sample};
+use crate::incidents::{Playhead, TRIP_US, failing_part};
+use crate::lab::Seek;
+use crate::sim::{Instant, Span};
+use crate::tui::lab::Lab;
+use crate::tui::views::view_inputs::Selection;
+
+/// A session that is at most this many samples behind the story catches up with it at once.
+const LAG_MAX: usize = 10;
+
+impl Lab {
+    /// Returns whether an incident's story is in front, and not a text page or a selected step.
+    pub(in crate::tui) fn is_telling_story(&self) -> bool {
+        let Some(player) = self.incident.shown() else { return false };
+        let is_story_page = matches!(player.page, Page::Cascade | Page::Chart | Page::Summary);
+        self.user_controls_time() && is_story_page && player.selected.is_none()
+    }
+
+    #[cfg(feature = "terminal")]
+    pub(crate) fn tell_briefly(&mut self, is_brief: bool) {
+        if let Some(player) = self.incident.shown_mut() {
+            player.is_brief = is_brief;
+        }
+    }
+
+    /// Leaves the story for the service graph, and selects the failing part if nothing is selected.
+    pub(in crate::tui) fn park_incident(&mut self) {
+        if self.selection() == Selection::Nothing
+            && let Some(player) = self.incident.shown_mut()
+        {
+            player.opened_on = failing_part(&self.session);
+            self.aim = player.opened_on.map_or(Selection::Nothing, Selection::Member);
+        }
+        self.incident.swap();
+    }
+
+    /// Returns whether something is selected, other than by `park_incident` or a lesson.
+    pub(in crate::tui) fn has_own_selection(&self) -> bool {
+        let opened_on = self.incident.player().and_then(|player| player.opened_on);
+        let preselected =
+            opened_on.or_else(|| self.leading_exercise()?.tutor().selects(self.session()));
+        match self.selection() {
+            Selection::Nothing => false,
+            Selection::Member(member) => Some(member) != preselected,
+            _ => true,
+        }
+    }
+
+    /// Returns from the service graph to the story.
+    pub(in crate::tui) fn resume_incident(&mut self) {
+        self.incident.swap();
+        self.aim = Selection::Nothing;
+        if let Some(player) = self.incident.shown_mut() {
+            player.opened_on = None;
+        }
+    }
+
+    /// Returns the sample that the incident view shows.
+    pub(in crate::tui) fn shown_sample(&self) -> usize {
+        match self.incident.shown() {
+            Some(player) if self.user_controls_time() => player.playhead.at,
+            _ => sample_at(self.session.clock()),
+        }
+    }
+
+    /// Moves the story to a sample, which the session then follows.
+    pub(in crate::tui) fn show_sample(&mut self, at: usize) {
+        if let Some(player) = self.incident.shown_mut() {
+            player.playhead = Playhead::at(&player.known_run(&self.session), at);
+        }
+    }
+
+    /// Returns whether the session must be simulated ahead to learn what the story tells next.
+    fn looks_ahead(&self) -> bool {
+        let Some(player) = self.incident.shown() else { return false };
+        let is_stored = player.stored.is_some() && self.session.commands().is_empty();
+        self.user_controls_time()
+            && !is_stored
+            && self.session.frontier().at <= player.incident.end()
+    }
+
+    fn is_apart_from_story(&self) -> bool {
+        !self.is_in_manual_mode() && self.shown_sample() != sample_at(self.session.clock())
+    }
+
+    pub(super) fn has_incident_work(&self) -> bool {
+        self.looks_ahead()
+            || self.is_apart_from_story()
+            || self.incident.shown().is_some_and(IncidentPlayer::has_work)
+    }
+
+    /// Moves the session a little towards the story. Returns whether it had anywhere to go.
+    fn follow_story(&mut self) -> bool {
+        if !self.is_apart_from_story() {
+            return false;
+        }
+
+        // Seek over what has been simulated already, and then simulate a slice of the remainder.
+        let now = self.session.clock();
+        let target = time_of_sample(self.shown_sample());
+        let seek_time = target.min(self.session.frontier().at);
+        let is_far_behind = sample_at(seek_time) > sample_at(now) + LAG_MAX;
+        if target < now || is_far_behind {
+            self.session.seek(Seek::Time(seek_time));
+        }
+        self.session.advance_to(target.max(self.session.clock()), STEPS_PER_SLICE);
+
+        if let Some(player) = self.incident.shown_mut() {
+            player.session_sample = sample_at(self.session.clock());
+        }
+        true
+    }
+
+    /// Brings the session to the story's minute, if that is quick. Returns whether it is there.
+    pub(in crate::tui) fn catch_up_with_story(&mut self) -> bool {
+        let last_simulated = sample_at(self.session.frontier().at.max(self.session.clock()));
+        while self.shown_sample() <= last_simulated + LAG_MAX && self.is_apart_from_story() {
+            self.follow_story();
+        }
+        self.refresh();
+        !self.is_apart_from_story()
+    }
+
+    /// Runs the background work until it is done or `out_of_time` returns `true`.
+    pub(super) fn work_on_incident(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
+        if self.incident.shown().is_none() {
+            return;
+        }
+
+        let position_before = self.session.position();
+        loop {
+            let has_worked = self.do_slice_of_incident_work();
+            if !has_worked || out_of_time() {
+                break;
+            }
+        }
+        if self.session.position() != position_before {
+            self.refresh();
+        }
+        self.complete_seek();
+    }
+
+    /// Does a little of the most urgent background work. Returns `false` if none is left.
+    fn do_slice_of_incident_work(&mut self) -> bool {
+        let Some(player) = self.incident.shown_mut() else { return false };
+        if player.advance_rerun() {
+            return true;
+        }
+        if self.looks_ahead() {
+            let is_done = self.session.simulate_ahead(Instant(u64::MAX), STEPS_PER_SLICE);
+            if !is_done {
+                return true;
+            }
+        }
+        self.follow_story()
+    }
+
+    /// Completes a pending seek, once the simulation has got that far.
+    pub(in crate::tui) fn complete_seek(&mut self) {
+        let user_controls_time = self.user_controls_time();
+        let Some(player) = self.incident.shown_mut() else { return };
+        let Some(target) = player.pending_seek else { return };
+        let run = player.known_run(&self.session);
+        let Some(destination) =
+            player.seek_destination(target, &run, &self.session, user_controls_time)
+        else {
+            return;
+        };
+
+        player.pending_seek = None;
+        player.selected = None;
+        player.playhead = destination;
+        let shows_request = user_controls_time && !run.incident.request.is_empty();
+        player.trip_us = if shows_request { Some(0) } else { None };
+        if player.page == Page::Summary {
+            player.open(Page::Cascade);
+        }
+
+        // A lesson or a talk shows the session's time, so the session has to move too.
+        if !user_controls_time {
+            let at = time_of_sample(destination.at);
+            self.seek(Seek::Time(at));
+            self.session.advance_to(at, u64::MAX);
+            self.refresh();
+        }
+        self.stop_at_end();
+    }
+
+    /// Plays the story and the request on the map.
+    pub(super) fn play_story(&mut self, real_us: u64) {
+        let Some(player) = self.incident.shown_mut() else { return };
+        // A request always finishes its trip, but the next one starts only while the story plays.
+        player.trip_us = match player.trip_us {
+            Some(trip_us) if trip_us + real_us < TRIP_US => Some(trip_us + real_us),
+            _ if self.running => Some(0),
+            _ => None,
+        };
+
+        if self.running && player.pending_seek.is_none() {
+            let run = player.known_run(&self.session);
+            let is_whole = player.is_whole(&self.session);
+            let Span(elapsed_us) = self.pace.due(real_us);
+            player.playhead.play(&run, is_whole, elapsed_us);
+            self.stop_at_end();
+        }
+    }
+
+    /// Stops playback at the end of the incident, and shows the summary.
+    pub(super) fn stop_at_end(&mut self) {
+        let user_controls_time = self.user_controls_time();
+        let Some(player) = self.incident.shown_mut() else { return };
+        if !user_controls_time {
+            if self.session.clock() >= player.incident.end() {
+                self.running = false;
+            }
+            return;
+        }
+
+        let run = player.known_run(&self.session);
+        if player.playhead.is_over(&run, player.is_whole(&self.session)) {
+            self.running = false;
+            player.trip_us = None;
+            if matches!(player.page, Page::Cascade | Page::Chart) {
+                player.open(Page::Summary);
+            }
+        }
+    }
+}
