@@ -7,17 +7,35 @@ pub(crate) trait Count: Copy {
     fn to_u64(self) -> u64;
 }
 
-macro_rules! impl_count {
-    ($($integer:ty),*) => {
-        $(impl Count for $integer {
-            fn to_u64(self) -> u64 {
-                self as u64
-            }
-        })*
-    };
+impl Count for u8 {
+    fn to_u64(self) -> u64 {
+        self.into()
+    }
 }
 
-impl_count!(u8, u16, u32, u64, usize);
+impl Count for u16 {
+    fn to_u64(self) -> u64 {
+        self.into()
+    }
+}
+
+impl Count for u32 {
+    fn to_u64(self) -> u64 {
+        self.into()
+    }
+}
+
+impl Count for u64 {
+    fn to_u64(self) -> u64 {
+        self
+    }
+}
+
+impl Count for usize {
+    fn to_u64(self) -> u64 {
+        self as u64
+    }
+}
 
 /// Formats a number with thousands separators: `3,381`.
 pub(crate) fn thousands(number: impl Count) -> String {

@@ -7,7 +7,6 @@ use super::mitigation::{self, Action, Plan};
 use super::observe::probe::{PROBE_TIME, Probe, Reading};
 use super::observe::run::Run;
 use super::observe::telemetry::{Deploy, Telemetry};
-
 use super::scoring::INCIDENT_LENGTH;
 use super::{Class, Node, System, schedule};
 use crate::sim::Instant;

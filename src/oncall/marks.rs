@@ -2,7 +2,6 @@
 
 use super::Class;
 use super::case::fault::Kind;
-
 use super::case::{Answer, Case};
 use super::evidence::Clue;
 use super::investigation::Diagnosis;

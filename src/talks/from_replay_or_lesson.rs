@@ -2,13 +2,11 @@
 //! per question.
 
 use super::deck;
-
 use super::format::{Answer, Question, Run, Talk, TalkStep, View};
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::{RunCommand, Scenario, Session};
 use crate::lessons::format::ScenarioRef;
 use crate::lessons::format::text_placeholders::Filling;
-
 use crate::lessons::{Input, Lesson, LessonProgress, LessonStep as Step, Tutor, format};
 use crate::sim::{Instant, Span};
 

@@ -43,7 +43,7 @@ impl ReportContext<'_> {
         let brief = explained.map(|it| &it.brief).or(pending)?;
         let lines = brief.lines.clone();
         let also = |incident: &ViolationGroup| {
-            let cause = english::list(&Vec::from_iter(incident.main_faults()), "and");
+            let cause = english::list(incident.main_faults(), "and");
             let cause = if incident.is_confirmed() { format!(" ({cause})") } else { String::new() };
             format!("{}{cause}", incident.worst().sentence(None))
         };

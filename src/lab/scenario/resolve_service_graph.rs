@@ -9,7 +9,6 @@ use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
 use crate::lab::parse::translate_ron_errors::{did_you_mean, one_of};
 use crate::lab::parse::{Problem, Report, source_map};
-
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::{

@@ -319,7 +319,7 @@ impl RequestLog {
         match bursts.back_mut() {
             // A burst's start never changes, so that a rewound run has the bursts that it had then.
             Some(last) if (last.start..=last.end + BURST_GAP).contains(&start) => {
-                last.end = record.at
+                last.end = record.at;
             }
             _ => bursts.push_back(Burst { first: record.id, start, end: record.at }),
         }

@@ -9,9 +9,8 @@ use crate::lab::{Names, Session};
 use crate::oracles::display_names;
 use crate::protocols::mesh::WORK_TIMER;
 use crate::protocols::message_facts::MessageFacts;
-use crate::sim::names::Name;
-
 use crate::sim::event_and_timer_text::timer_title;
+use crate::sim::names::Name;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, Outcome, ProtocolEvent, Reaction, Record, Span,
     Terminology,

@@ -5,7 +5,6 @@ use super::findings::{Said, leader_title};
 use super::values::ValueNames;
 use crate::english;
 use crate::lab::Session;
-
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Subject, finding_facts};
 use crate::sim::{Address, ClientReport, EventId, EventKind, Outcome, Record};

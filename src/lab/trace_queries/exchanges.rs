@@ -3,7 +3,6 @@
 use super::pair_sends_and_deliveries::{DropPoint, drop_location};
 use crate::lab::Session;
 use crate::lab::text::message_fields::ArrowLabel;
-
 use crate::lab::text::values::ValueNames;
 use crate::protocols::facts::{Leadership, TimerPurpose};
 use crate::sim::event_and_timer_text::timer_title;

@@ -7,12 +7,10 @@ use super::format::{Beat, Choice};
 use super::player::Player;
 use super::retry_links::{LINKS, same_point};
 use super::{CourseLesson, markup, read, retry, runs};
-
 use crate::lab::scenario::overrides;
 use crate::lab::{RunCommand, Session};
 use crate::lessons::format::LessonStep;
 use crate::lessons::progress::Answer;
-
 use crate::lessons::{
     COURSE, GUIDED_CASE, LESSONS, LessonProgress, Progress, START, TASKS, after_exercise, find,
     glossary, lint, review_plan,

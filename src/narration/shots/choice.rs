@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use super::Topic;
 use super::forecast::{Forecast, Message, Thread, Turn};
 use super::shot::Shot;
-
 use crate::sim::{Address, Instant, Op, Outcome, Span};
 
 /// By how much another member must be doubted earlier to be followed instead.

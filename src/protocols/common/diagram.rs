@@ -434,7 +434,7 @@ pub(crate) fn names(nodes: &[u16]) -> String {
     if nodes.len() > NAMES_MAX {
         return format!("{} nodes", nodes.len());
     }
-    english::list(&nodes.iter().copied().map(Address::Node).collect::<Vec<_>>(), "and")
+    english::list(nodes.iter().copied().map(Address::Node), "and")
 }
 
 /// Returns whether any two of the values differ.

@@ -25,7 +25,6 @@ use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::scroll;
 use crate::tui::widgets::spans::{Spans, draw_rows, reflow};
 use crate::tui::widgets::styled_row::Row;
-
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, incident};
 

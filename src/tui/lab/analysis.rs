@@ -1,12 +1,10 @@
 //! Advances the cause analysis and the search for a fix between frames, and keeps their results.
 
 use super::Lab;
-use super::remedy_search::RemedySearch;
-
 use super::explained::Explained;
+use super::remedy_search::RemedySearch;
 use crate::causes::{CauseAnalysis, Chain};
-use crate::oracles::Finding;
-use crate::oracles::Severity;
+use crate::oracles::{Finding, Severity};
 
 /// Number of steps that cause analysis simulates between checks of the frame deadline.
 const ANALYSIS_SLICE: u64 = 2_048;

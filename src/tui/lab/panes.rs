@@ -63,7 +63,7 @@ impl Lab {
             return;
         }
 
-        // On the overview, the target of the next fault stands in for a missing selection.
+        // On the overview, the target of the next fault replaces a missing selection.
         if !self.details
             && self.shown_target() == Selection::Nothing
             && let Some(node) = self.aimed()

@@ -5,13 +5,12 @@ use unicode_width::UnicodeWidthStr;
 use super::controls::CHARTS;
 use super::text::{self, Advice, Grade, Report, Verdict};
 use crate::english;
-use crate::tui::widgets::key_row;
-
 use crate::oncall::Class;
 use crate::oncall::history::History;
 use crate::tui::input::action::Action;
 use crate::tui::input::command::{Command, LEVELS, UP_DOWN};
 use crate::tui::screen_context::frame::Frame;
+use crate::tui::widgets::key_row;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::StyleRole;

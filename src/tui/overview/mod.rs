@@ -53,13 +53,12 @@ use crate::incidents::builtin_summaries::Incident;
 use crate::lab::{Fault, FaultStatus};
 use crate::sim::{Address, EventId};
 use crate::tui::overview::footer::failure_class_keys;
+use crate::tui::views::cluster_title;
 use crate::tui::widgets::key_row::KeySpot;
+use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::Theme;
 use crate::tui::widgets::{cells, key_row};
-
-use crate::tui::views::cluster_title;
-use crate::tui::widgets::paragraphs::{split_bottom, split_top};
 
 /// Minimum size of the overview, as (columns, rows). Smaller terminals show the multi-pane layout
 /// instead.

@@ -1,19 +1,18 @@
 //! Chooses the key hints and status text shown with a run.
 
-use crate::faults::Target;
-use crate::sim::collections::Sort;
-use crate::tui::screen_context::front::Front;
-use crate::tui::widgets::key_row::KeyHint;
-
 use super::Context;
 use super::footer::Footer;
 use super::screen::Offer;
+use crate::faults::Target;
+use crate::sim::collections::Sort;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::command::{Command, MILESTONES, NUDGES};
 use crate::tui::lab::Lab;
 use crate::tui::lab::build_control_hints::{key_hint, target_key_hint};
 use crate::tui::overview::{Controls, Picture};
+use crate::tui::screen_context::front::Front;
 use crate::tui::talk::presenter::Presenter;
+use crate::tui::widgets::key_row::KeyHint;
 
 fn playback_status(lab: &Lab) -> String {
     match lab.incident.shown() {

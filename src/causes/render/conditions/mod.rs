@@ -18,10 +18,9 @@ use crate::lab::scenario::{Characteristics, QuorumRule, ServiceGraph, TimeoutRea
 use crate::lab::text::service_explanations::Edge;
 use crate::lab::text::values::ValueNames;
 use crate::oracles::client_harm::Harm;
-use crate::sim::{Address, DecisionKind, Terminology};
-
 use crate::oracles::{Finding, Severity, Subject, display_names};
 use crate::sim::event_and_timer_text::note_text;
+use crate::sim::{Address, DecisionKind, Terminology};
 
 /// Maximum number of nodes listed by name. The rest are "others".
 const LISTED_NODES_MAX: usize = 5;

@@ -145,12 +145,12 @@ pub(super) fn can_go_to_end(context: &Context<'_>) -> Result<(), Text> {
 }
 
 pub(super) fn can_slow_down(context: &Context<'_>) -> Result<(), Text> {
-    let mut trial_speed = current_run(context)?.pace.clone();
+    let mut trial_speed = current_run(context)?.pace;
     require(trial_speed.slower(), "This is the lowest speed.")
 }
 
 pub(super) fn can_speed_up(context: &Context<'_>) -> Result<(), Text> {
-    let mut trial_speed = current_run(context)?.pace.clone();
+    let mut trial_speed = current_run(context)?.pace;
     require(trial_speed.faster(), "This is the highest speed.")
 }
 

@@ -303,7 +303,7 @@ fn navigate(state: &mut State, action: Action) -> bool {
             lab.why.cursor = WhyCursor { sentence: Some(last.min(selected + 1)), ..cursor };
         }
         Action::Open if !shows_details && !lab.is_in_exercise() => {
-            jump_to_sentence(state, selected_time)
+            jump_to_sentence(state, selected_time);
         }
         _ => return false,
     }

@@ -10,6 +10,7 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::{Code, Key, Modifiers};
 use crate::tui::overlays::modal_prompts::{Ask, Prompt};
+use crate::tui::talk::presenter::Presenter;
 
 /// Handles a key during a talk. Returns whether the key was consumed.
 pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
@@ -68,7 +69,7 @@ fn starts_vote_count(state: &State, key: Key) -> bool {
 /// Types pasted text into the prompt for audience vote counts. If the talk is at a question and the
 /// text is a valid set of counts, opens that prompt first. Returns whether the text was consumed.
 pub(crate) fn paste(state: &mut State, text: &str) -> bool {
-    let answer_count = state.presenter().map_or(0, |presenter| presenter.answer_count());
+    let answer_count = state.presenter().map_or(0, Presenter::answer_count);
     if !state.has_overlay()
         && is_at_question(state)
         && Votes::default().count(text, answer_count).is_ok()

@@ -168,7 +168,7 @@ pub(super) fn submit(state: &mut State, entry: &Entry<'_>) {
     match lab.compare_settings(&form.settings, entry.all) {
         // Only playing a script shows whether its lines still fit.
         Some(()) => {
-            lab.running |= lab.is_in_manual_mode() && (is_presenting || lab.follows_script())
+            lab.running |= lab.is_in_manual_mode() && (is_presenting || lab.follows_script());
         }
         None => state.say(GONE),
     }

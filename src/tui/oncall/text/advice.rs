@@ -119,7 +119,7 @@ pub(super) fn open(debrief: &Debrief) -> Open {
                 clauses.push(format!("the data of {} still differs", system.name(node)));
             }
             FollowUp::BlindMonitor(index) => {
-                clauses.push(blindness(system, &situation.faults[index]))
+                clauses.push(blindness(system, &situation.faults[index]));
             }
             FollowUp::WrongReads(reads) => open.broken.push(format!(
                 "Clients have read {}, and may have acted on {}.",

@@ -5,7 +5,6 @@ use crate::english;
 use crate::oncall::case::Answer;
 use crate::oncall::debrief::Debrief;
 use crate::oncall::marks::{Mark, Marked, Reason};
-
 use crate::oncall::{Class, System};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,7 +6,6 @@ use super::{action, bystanders, clues, response, truth};
 use crate::english;
 use crate::lab::Names;
 use crate::lab::assessment::{Assessment, Error, properties};
-
 use crate::oncall::case::Answer;
 use crate::oncall::case::fault::{Fault, Home, MONITOR};
 use crate::oncall::case::number::CaseNumber;

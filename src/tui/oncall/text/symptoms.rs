@@ -1,7 +1,6 @@
 //! The text of the dashboard: alerts, log lines and probe results.
 
 use super::{action, latency, names};
-
 use crate::english;
 use crate::oncall::case::number::{CaseNumber, Level};
 use crate::oncall::investigation::{Dashboard, STEPS};

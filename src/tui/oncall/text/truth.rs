@@ -5,7 +5,6 @@ use crate::english;
 use crate::oncall::case::Answer;
 use crate::oncall::case::fault::{Fault, Home, Kind, REBOOT_TIME};
 use crate::oncall::case::situation::Situation;
-
 use crate::oncall::system::VERSIONS;
 use crate::oncall::{Class, System};
 use crate::oracles::finding::format_exact;

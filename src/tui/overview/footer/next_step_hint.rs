@@ -5,16 +5,15 @@ use crate::english;
 use crate::faults;
 use crate::faults::Target;
 use crate::faults::classes::gray;
-use crate::narration::lab_experiments::{Comparison, LabExperiment};
-use crate::tui::input::{action, command::Command, keymap::Keymap};
-
 use crate::incidents::Repair;
 use crate::lab::Origin;
 use crate::lab::assessment::{AssessedFault, State};
 use crate::lab::text::statements::stale_leader_question;
+use crate::narration::lab_experiments::{Comparison, LabExperiment};
 use crate::oracles::{Finding, Subject};
 use crate::sim::FaultId;
 use crate::tui::input::action::Action;
+use crate::tui::input::{action, command::Command, keymap::Keymap};
 use crate::tui::overview::summary::RunSummary;
 
 /// The faults to suggest, in order, as (number key that injects the failure class, prompt). A `#`

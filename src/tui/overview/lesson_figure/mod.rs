@@ -23,7 +23,6 @@ use crate::lessons::tutor::diagrams_and_metrics::MetricReading;
 use crate::sim::{Address, Instant};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::views::{cluster_title, sequence_diagram};
-
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::theme::StyleRole;

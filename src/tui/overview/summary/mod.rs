@@ -23,7 +23,6 @@ use crate::narration::shots::Topic;
 use crate::narration::subject::Subject;
 use crate::narration::walkthrough::Citation;
 use crate::oracles::Finding;
-
 use crate::sim::{Address, FaultId, Instant, NodeSnapshot, ProcessState, Role, Span};
 use crate::tui::views::phase;
 use crate::tui::views::view_inputs::RunView;

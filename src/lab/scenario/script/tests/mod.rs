@@ -3,7 +3,6 @@
 mod questions;
 
 use super::moments::{self, MOMENTS};
-
 use crate::faults::{self, FaultSpec, Target};
 use crate::lab::scenario::builtin;
 use crate::lab::text::node_steps::narrate;
