@@ -138,8 +138,8 @@ impl Walkthrough {
             return;
         }
         let violation = verdict::violation(trace.session, tour, fault);
-        let events = if let Some((experiment, events)) = read_lab_experiment(tour, trace) {
-            self.lab_experiment = Some(experiment);
+        let events = if let Some((lab_experiment, events)) = read_lab_experiment(tour, trace) {
+            self.lab_experiment = Some(lab_experiment);
             // Its events settle the matter, even in a protocol that acts over seconds.
             self.verdict_at = self.occasion.at + VERDICT_PERIOD;
             events

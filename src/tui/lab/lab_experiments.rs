@@ -18,7 +18,7 @@ const REPAIR_US: u64 = 4_000_000;
 /// What the run's faults do not tell about the user's progress.
 #[derive(Debug, Default)]
 pub(super) struct TourProgress {
-    pub shown: Vec<ShownExperiment>,
+    pub shown: Vec<ShownLabExperiment>,
     /// The latest fault for which a comparison was suggested, and one has been opened.
     pub compared: Option<Fault>,
     /// The classes that were tried before a violation, if the user has restarted to go on with the others.
@@ -27,16 +27,16 @@ pub(super) struct TourProgress {
 
 /// A fault that has had a walkthrough, and the experiment whose events that showed.
 #[derive(Debug)]
-pub(super) struct ShownExperiment {
+pub(super) struct ShownLabExperiment {
     pub fault: Fault,
-    pub experiment: &'static LabExperiment,
+    pub lab_experiment: &'static LabExperiment,
 }
 
 /// How far the user has come with the run's latest fault.
 #[derive(Clone, Copy, Debug)]
 struct FaultProgress {
     /// The experiment that the fault counts as.
-    experiment: Option<&'static LabExperiment>,
+    lab_experiment: Option<&'static LabExperiment>,
     /// Whether a walkthrough is telling its events, or is about to.
     is_watching: bool,
     /// Whether the comparison that was suggested for the fault has been opened.
@@ -55,30 +55,30 @@ impl Lab {
         &self,
         run: &Assessment<'_>,
         fault: &AssessedFault,
-        experiment: &LabExperiment,
+        lab_experiment: &LabExperiment,
     ) -> bool {
         let is_same_variant =
-            faults::variant(&fault.fault.spec).name == faults::variant(&experiment.fault).name;
+            faults::variant(&fault.fault.spec).name == faults::variant(&lab_experiment.fault).name;
         let has_shown = self
             .tour_progress
             .shown
             .iter()
-            .any(|shown| shown.fault == fault.fault && shown.experiment == experiment);
-        experiment.matches(run, fault) || (is_same_variant && has_shown)
+            .any(|shown| shown.fault == fault.fault && shown.lab_experiment == lab_experiment);
+        lab_experiment.matches(run, fault) || (is_same_variant && has_shown)
     }
 
     fn untried_lab_experiment(&self, run: &Assessment<'_>) -> Option<&'static LabExperiment> {
-        let is_tried = |experiment: &LabExperiment| {
-            run.faults.iter().any(|fault| self.counts_as(run, fault, experiment))
+        let is_tried = |lab_experiment: &LabExperiment| {
+            run.faults.iter().any(|fault| self.counts_as(run, fault, lab_experiment))
         };
-        self.tour()?.lab_experiments().into_iter().find(|experiment| !is_tried(experiment))
+        self.tour()?.lab_experiments().into_iter().find(|lab_experiment| !is_tried(lab_experiment))
     }
 
     /// Returns the experiment that the run's latest fault counts as.
     fn current_lab_experiment(&self, run: &Assessment<'_>) -> Option<&'static LabExperiment> {
         let fault = run.faults.last()?;
-        let experiments = self.tour()?.lab_experiments();
-        experiments.into_iter().find(|experiment| self.counts_as(run, fault, experiment))
+        let suggested = self.tour()?.lab_experiments();
+        suggested.into_iter().find(|lab_experiment| self.counts_as(run, fault, lab_experiment))
     }
 
     /// Returns the next experiment, or why none can begin.
@@ -202,18 +202,18 @@ impl Lab {
 
     fn fault_progress(&self, run: &Assessment<'_>) -> FaultProgress {
         let narrator = &self.pacing.narrator;
-        let experiment = self.current_lab_experiment(run);
+        let lab_experiment = self.current_lab_experiment(run);
         let is_watching = (narrator.is_searching() && self.running)
             || matches!(narrator.stage(), Some(Stage::Events(_)));
         let compared_fault = self.tour_progress.compared.as_ref();
         let has_compared =
             run.faults.last().is_some_and(|latest| compared_fault == Some(&latest.fault));
         // A stale leader has a question of its own, for a pause and for after the verdict.
-        let has_question = experiment.is_none()
+        let has_question = lab_experiment.is_none()
             && run.stale_leader_finding().is_some()
             && self.chains.is_empty()
             && !has_compared;
-        FaultProgress { experiment, is_watching, has_compared, has_question }
+        FaultProgress { lab_experiment, is_watching, has_compared, has_question }
     }
 
     /// Suggests watching the walkthrough, and then opening the comparison that goes with it.
@@ -221,7 +221,7 @@ impl Lab {
         let narrator = &self.pacing.narrator;
         if let Some(fault) = narrator.repaired() {
             // The next experiment does not wait for the whole walkthrough of a repair.
-            let waits = progress.is_watching && progress.experiment.is_none();
+            let waits = progress.is_watching && progress.lab_experiment.is_none();
             return waits.then_some(TourStep::WatchRepair(fault));
         }
 
@@ -230,10 +230,10 @@ impl Lab {
                 return None;
             }
             // An experiment's question may name its target, so it needs that very fault.
-            let exact_experiment = progress.experiment.filter(|experiment| {
-                run.faults.last().is_some_and(|latest| experiment.matches(run, latest))
+            let exact_lab_experiment = progress.lab_experiment.filter(|lab_experiment| {
+                run.faults.last().is_some_and(|latest| lab_experiment.matches(run, latest))
             });
-            return Some(TourStep::Watch(exact_experiment));
+            return Some(TourStep::Watch(exact_lab_experiment));
         }
 
         if progress.has_compared {
@@ -261,7 +261,7 @@ impl Lab {
     fn step_after_repair(&self, run: &Assessment<'_>, progress: FaultProgress) -> Option<TourStep> {
         let repaired = self.pacing.narrator.repaired()?;
         let is_guided = progress.has_compared || !self.tour_progress.tried.is_empty();
-        if !is_guided || progress.experiment.is_some() {
+        if !is_guided || progress.lab_experiment.is_some() {
             return None;
         }
         if !self.pacing.narrator.has_verdict() {
@@ -277,17 +277,17 @@ impl Lab {
         run: &Assessment<'_>,
         progress: FaultProgress,
     ) -> Option<TourStep> {
-        let was_experiment = progress.experiment.is_some();
-        let has_finished_class = progress.has_compared && !was_experiment;
+        let was_lab_experiment = progress.lab_experiment.is_some();
+        let has_finished_class = progress.has_compared && !was_lab_experiment;
         if has_finished_class || !self.tour_progress.tried.is_empty() {
             return Some(TourStep::Done);
         }
         let Some(next) = self.untried_lab_experiment(run) else {
-            return was_experiment.then_some(TourStep::Done);
+            return was_lab_experiment.then_some(TourStep::Done);
         };
 
         // The harm of a fault of the user's own comes first.
-        if !was_experiment && run.failure().is_some_and(|failure| !failure.is_over) {
+        if !was_lab_experiment && run.failure().is_some_and(|failure| !failure.is_over) {
             return None;
         }
         if self.running && self.is_settling(run) {

@@ -5,7 +5,7 @@
 
 use super::Lab;
 use super::follower::READING_US;
-use super::lab_experiments::ShownExperiment;
+use super::lab_experiments::ShownLabExperiment;
 use crate::causes::attribution::{Blame, Blames};
 use crate::lab::text::fault_descriptions::lasts;
 use crate::narration::lab_experiments::Tour;
@@ -241,9 +241,9 @@ impl Lab {
 
         let waited_us = narrator.shown_us;
         let (walkthrough, shots) = forecast.walkthrough(occasion.clone(), waited_us);
-        if let Some(experiment) = walkthrough.lab_experiment {
+        if let Some(lab_experiment) = walkthrough.lab_experiment {
             let fault = occasion.fault.clone();
-            self.tour_progress.shown.push(ShownExperiment { fault, experiment });
+            self.tour_progress.shown.push(ShownLabExperiment { fault, lab_experiment });
         }
         if !shots.is_empty() {
             // The usual headline would stay until the first event, when it is long out of date.

@@ -120,9 +120,9 @@ fn outcome_cell(summary: &RunSummary<'_>) -> (StyleRole, String) {
     let (run, counts) = (&summary.assessment, summary.assessment.current.requests.counts);
     if matches!(run.state, State::Unsafe(_)) || run.flow.is_some() && summary.broken.is_some() {
         // Describe the violation with one sentence of the run's two-sentence headline, normally the
-        // first. If a Byzantine node equivocated (`stories`), use the second: the first then only
+        // first. If a Byzantine node equivocated, use the second: the first then only
         // reports the conflicting values, which a protocol may tolerate.
-        let sentence = usize::from(summary.stories.is_some());
+        let sentence = usize::from(summary.equivocation().is_some());
         return (StyleRole::Failure, Headline::read(summary).says[sentence].clone());
     }
     // A service graph (`flow`) has no per-request latency bound to check. Report the effect on

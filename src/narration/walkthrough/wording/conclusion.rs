@@ -57,10 +57,10 @@ fn lesson(run: &Assessment<'_>, walkthrough: &Walkthrough, verdict: Verdict<'_>)
     if let Some(crashes) = crash_loop(run, fault) {
         return Some(crashes);
     }
-    if let Some(experiment) = walkthrough.lab_experiment
+    if let Some(lab_experiment) = walkthrough.lab_experiment
         && Tour::offered(run.session).is_some_and(|tour| tour.has_default_settings(run.session))
     {
-        return Some(experiment.principle.clone());
+        return Some(lab_experiment.principle.clone());
     }
     if let Some(own) = Maxim::of(faults::class(&fault.fault.spec))
         && own.is_shown_by(&walkthrough.events)

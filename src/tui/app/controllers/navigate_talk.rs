@@ -46,12 +46,12 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
             let has_hidden_votes = presenter.mode == TalkMode::Slide && presenter.votes().is_some();
             presenter.show_votes(has_hidden_votes);
         }
-        TalkAction::Experiment => begin_experiment(state),
+        TalkAction::Experiment => begin_free_play(state),
     }
 }
 
 /// Hands the run over to the speaker.
-fn begin_experiment(state: &mut State) {
+fn begin_free_play(state: &mut State) {
     let Some(presenter) = state.presenter_mut() else { return };
     presenter.mode = TalkMode::Experiment;
     let has_slides = presenter.deck.is_some();
@@ -71,14 +71,14 @@ fn begin_experiment(state: &mut State) {
     say_how_to_start_clock(state);
 }
 
-fn is_experimenting(state: &State) -> bool {
+fn is_in_free_play(state: &State) -> bool {
     state.presenter().is_some_and(|presenter| presenter.mode == TalkMode::Experiment)
 }
 
 /// Leaves a slide for the ordinary lab. A script's run opens in manual mode, as it always does.
 fn open_lab(state: &mut State) {
     perform(state, TalkAction::Experiment);
-    if is_experimenting(state)
+    if is_in_free_play(state)
         && let Some(lab) = &mut state.lab
         && !lab.session().scenario().is_scripted()
     {
@@ -109,7 +109,7 @@ pub(crate) fn open_next_run(state: &mut State) -> bool {
 }
 
 fn open_run_of_slide(state: &mut State, index: usize) {
-    if !is_experimenting(state) {
+    if !is_in_free_play(state) {
         return;
     }
     let Some(presenter) = state.presenter_mut() else { return };

@@ -235,7 +235,7 @@ fn follow(name: &str, seed: u64, (hesitation, is_real_time): (usize, bool)) {
 
 #[test]
 #[ignore = "slow"]
-fn the_hints_lead_through_both_experiments_of_every_protocol() {
+fn the_hints_lead_through_both_lab_experiments_of_every_protocol() {
     let paces = [(23, false), (7, true), (91, false), (0, false)];
 
     let cases = (2..).zip(paces).flat_map(|pace| SCENARIOS.map(|name| (name, pace)));
@@ -245,7 +245,7 @@ fn the_hints_lead_through_both_experiments_of_every_protocol() {
 }
 
 #[test]
-fn every_protocol_has_experiments_that_its_cluster_accepts() {
+fn every_protocol_has_lab_experiments_that_its_cluster_accepts() {
     for entry in builtin::clusters() {
         let name = builtin::steady(entry);
         let session = Session::new(
@@ -272,7 +272,7 @@ fn every_protocol_has_experiments_that_its_cluster_accepts() {
 
 #[test]
 #[ignore = "slow"]
-fn a_fault_by_hand_is_told_like_the_experiment() {
+fn a_fault_by_hand_is_told_like_the_lab_experiment() {
     let mut tally = Tally::default();
     let cases: [(&str, &[u16], &str, bool); 9] = [
         ("steady", &[1], "6e", true),
@@ -328,7 +328,7 @@ fn what_a_setting_prevents_is_not_told() {
 
 #[test]
 #[ignore = "slow"]
-fn a_rewound_or_replayed_experiment_is_told_again() {
+fn a_rewound_or_replayed_lab_experiment_is_told_again() {
     let mut tally = Tally::default();
     let mut run = Run::open("three-phase-commit-steady", 2, &mut tally);
     run.press("n");

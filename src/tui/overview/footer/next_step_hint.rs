@@ -91,11 +91,11 @@ pub(crate) fn with_tour(summary: &RunSummary<'_>, selected: &Target, keymap: &Ke
             }
             (key, format!("{} {}", it.action, it.question))
         }
-        (Some(TourStep::Watch(experiment)), Some(AssessedFault { fault, .. })) => {
+        (Some(TourStep::Watch(lab_experiment)), Some(AssessedFault { fault, .. })) => {
             let (class, variant) = (faults::class(&fault.spec), fault.spec.title());
             let variant =
                 if class.variants.len() > 1 { format!(" ({variant})") } else { String::new() };
-            let question = experiment.map_or("Is it tolerated?", |own| &own.question);
+            let question = lab_experiment.map_or("Is it tolerated?", |own| &own.question);
             (String::new(), format!("{}: {}{variant}. {question}", fault.id, class.title()))
         }
         (Some(TourStep::WatchRepair(fault)), _) => {
@@ -158,17 +158,18 @@ fn waiting_for_leader(summary: &RunSummary<'_>) -> Option<String> {
 /// Returns the keys of a failure class that inject an experiment's fault into a fresh cluster.
 fn digit_keys(
     summary: &RunSummary<'_>,
-    experiment: &LabExperiment,
+    lab_experiment: &LabExperiment,
     selected: &Target,
     keymap: &Keymap,
 ) -> Option<String> {
     let (scenario, variant) =
-        (summary.moment.session.scenario(), faults::variant(&experiment.fault));
+        (summary.moment.session.scenario(), faults::variant(&lab_experiment.fault));
     let leader = summary.assessment.cluster.leaders.first().map(|it| Target::Node(it.0));
     let is_leader = *selected == Target::Leader || Some(selected) == leader.as_ref();
-    let is_same = is_leader && (variant.make)(&Target::Leader, scenario.nodes) == experiment.fault;
+    let is_same =
+        is_leader && (variant.make)(&Target::Leader, scenario.nodes) == lab_experiment.fault;
     (is_same && summary.moment.faults.is_empty()).then_some(())?;
-    let digit = faults::class(&experiment.fault).digit;
+    let digit = faults::class(&lab_experiment.fault).digit;
     let (key, has_menu) = (
         keymap.key(Action::Class(digit)),
         action::menu_variants(digit, Some(scenario)).nth(1).is_some(),

@@ -222,7 +222,7 @@ fn meaning(run: &Assessment<'_>, finding: &Finding) -> String {
 
 fn violation(summary: &RunSummary<'_>, finding: &Finding) -> [String; 2] {
     let run = &summary.assessment;
-    let first = match summary.stories.as_ref().filter(|_| properties::is_divergence(finding)) {
+    let first = match summary.equivocation().filter(|_| properties::is_divergence(finding)) {
         Some(versions) => format!(
             "{} sent conflicting values for entry {}.",
             fault_descriptions::names(&versions.byzantine, 2),

@@ -193,8 +193,13 @@ impl<'a> RunSummary<'a> {
     pub(crate) fn with_conflicting_values(self) -> RunSummary<'a> {
         let session = self.moment.session;
         let find = |(fault, _): (Fault, _)| Equivocation::find_first(session, &fault);
-        let stories = self.stories.or_else(|| session.faults().into_iter().find_map(find));
-        RunSummary { stories, ..self }
+        let equivocation = self.stories.or_else(|| session.faults().into_iter().find_map(find));
+        RunSummary { stories: equivocation, ..self }
+    }
+
+    /// Returns the conflicting values that a Byzantine node has sent.
+    pub(crate) const fn equivocation(&self) -> Option<&Equivocation> {
+        self.stories.as_ref()
     }
 
     /// Returns the nodes that have not crashed and consider themselves leader, highest epoch first.

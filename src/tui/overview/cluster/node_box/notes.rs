@@ -73,7 +73,7 @@ impl Nodes<'_> {
             notes.extend(first_fitting(wordings, room, style));
         };
         let (role, terms) = (node.glance.role, self.summary.moment.words());
-        if let Some(conflict) = self.summary.stories.as_ref().filter(|_| !self.has_facts())
+        if let Some(conflict) = self.summary.equivocation().filter(|_| !self.has_facts())
             && let Some(value) = conflict.received.get(&node.address)
         {
             let entry = format!("entry {}: {value}", conflict.sequence_number);
