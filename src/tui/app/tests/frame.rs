@@ -105,7 +105,7 @@ impl Frame {
             let drawn = row
                 .split(' ')
                 .filter(|word| !word.starts_with('+'))
-                .find_map(|word| word.parse().ok());
+                .find_map(|word| word.replace(',', "").parse().ok());
             let waiting = if fate == Fate::Slow { seen.overdue() } else { 0 };
             found.unless(
                 [Some(real), Some(real + waiting)].contains(&drawn),
