@@ -119,7 +119,7 @@ impl History {
             self.buckets.retain(|bucket| now.since(bucket.start) <= LOW_TRAFFIC_WINDOW);
             self.buckets.push_back(Bucket { start, counts: Counts::default() });
         }
-        &mut self.buckets.back_mut().expect("a bucket was just added").counts
+        &mut self.buckets.back_mut().expect("the current bucket exists").counts
     }
 
     fn sent(&mut self, attempt: AttemptId, now: Instant) {

@@ -388,7 +388,7 @@ impl Player {
         self.lesson.pass_mark().saturating_sub(self.score().right)
     }
 
-    /// Returns the number of right answers in a row with which the attempt's `retry` ends so far.
+    /// Counts the right answers since the last wrong one in the current retry.
     pub fn streak(&self) -> usize {
         let results = self.progress.retry_results(self.attempt);
         results.into_iter().rev().take_while(|&is_right| is_right).count()

@@ -216,9 +216,11 @@ pub(crate) fn handout_diagram(talk: &Talk) -> Buffer {
     if has_slides {
         if let Some(first_question) = talk.stops().find(|stop| stop.phase == Phase::Begins) {
             navigate_talk::stand(&mut state, first_question);
-        } else if let Some(last_stop) = talk.stops().next_back() {
-            navigate_talk::stand(&mut state, last_stop);
+        } else {
             size = WHOLE_RUN_HANDOUT_SIZE;
+            if let Some(last_stop) = talk.stops().next_back() {
+                navigate_talk::stand(&mut state, last_stop);
+            }
         }
         if let Some(presenter) = state.presenter_mut()
             && let Some(slide) = &mut presenter.slide
@@ -235,6 +237,7 @@ fn remove_emphasis(slide: &mut Shown) {
     slide.question = None;
     for scene in slide.frames.iter_mut().flat_map(|frame| &mut frame.scenes) {
         for row in scene.rows.iter_mut().flatten() {
+            // A row that is not new would be dimmed or left out.
             row.is_new = true;
         }
     }

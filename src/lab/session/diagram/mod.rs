@@ -170,7 +170,8 @@ impl Session {
         })
     }
 
-    /// Lines up the log entries `first..=last` of each node. Returns `None` if no node has any.
+    /// Lines up the log entries `first..=last` of each node. Returns `None` if no node has any, or
+    /// if one cannot be inspected.
     fn log_table(&self, nodes: &[NodeSnapshot], first: u64, last: u64) -> Option<Table> {
         let mut logs = Vec::new();
         for node in nodes {

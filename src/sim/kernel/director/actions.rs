@@ -16,6 +16,9 @@ use crate::sim::{
 /// The timeouts that only send a message again. `times out` never means one of them.
 const RETRANSMISSIONS: [&str; 2] = ["retry", "resend"];
 
+/// Sets the identities of scripted requests apart from those of nodes, clients and monitors.
+const SCRIPTED_REQUESTS: u64 = 3 << 32;
+
 /// An armed timer that a sentence may mean.
 struct Candidate<T> {
     due: Instant,
@@ -96,7 +99,7 @@ impl Direction<'_> {
 
     fn request(&mut self, client: Address, writes: bool, key: u64, node: Address) {
         self.director.requests += 1;
-        let identity = Identity(mix(3 << 32 | self.director.requests));
+        let identity = Identity(mix(SCRIPTED_REQUESTS | self.director.requests));
         let kernel = &mut *self.kernel;
         let what = EventKind::Fired { timer: ClientTimer::Next.name() };
         let cause = kernel.emit(self.sink, Some(client), Causes::new, what);

@@ -146,27 +146,23 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
         return true;
     }
 
-    for command in commands_for_key(state, key) {
-        let is_handled = perform(state, command);
-        if is_handled {
+    // The exercise's own commands come before the lab's.
+    let mut commands: Vec<Command> =
+        state.keymap.commands(Scope::Exercise, key).map(Command::current).collect();
+    if let Some(command) = state.keymap.dialog_command(Scope::Lab, key) {
+        // Letters such as `j` always select a node, because the arrows may be needed to scroll.
+        let selects_node = UP_DOWN.contains(&command) && matches!(key.code, Code::Char(_));
+        if !selects_node {
+            commands.push(command);
+        }
+    }
+
+    for command in commands {
+        if perform(state, command) {
             return true;
         }
     }
     false
-}
-
-/// Lists what a key may mean in an exercise: the exercise's own commands, and then the lab's.
-fn commands_for_key(state: &State, key: Key) -> Vec<Command> {
-    let mut commands: Vec<Command> =
-        state.keymap.commands(Scope::Exercise, key).map(Command::current).collect();
-    if let Some(lab_command) = state.keymap.dialog_command(Scope::Lab, key) {
-        // Letters such as `j` always select a node, because the arrows may be needed to scroll.
-        let selects_node = UP_DOWN.contains(&lab_command) && matches!(key.code, Code::Char(_));
-        if !selects_node {
-            commands.push(lab_command);
-        }
-    }
-    commands
 }
 
 /// Carries out a command, if the open lesson's current page has a use for it. Returns whether it
