@@ -172,7 +172,7 @@ fn two_hundred_nodes_fit_as_chips_and_a_thousand_as_dots() {
     }
     let mut session = Session::new(scenario(1_000, "A thousand nodes"), 1);
     advance_millis(&mut session, 120);
-    assert!(plain(&session, (120, 36)).contains("1000 nodes"));
+    assert!(plain(&session, (120, 36)).contains("1,000 nodes"));
 }
 
 #[test]

@@ -44,7 +44,7 @@ impl Frame {
     fn numbers_before(&self, words: &str) -> Vec<usize> {
         let before =
             self.0.iter().flat_map(|row| row.match_indices(words).map(|(at, _)| &row[..at]));
-        before.filter_map(|text| text.rsplit(' ').next()?.parse().ok()).collect()
+        before.filter_map(|text| text.rsplit(' ').next()?.replace(',', "").parse().ok()).collect()
     }
 
     /// Returns the rows of the faults, the errors and the failures, in lower case.
