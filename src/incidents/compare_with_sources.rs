@@ -5,6 +5,12 @@ use crate::lab::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::protocols::mesh::CheckSpec;
 
+/// How a run differs from a documented fact.
+pub struct Mismatch {
+    found: String,
+    expected: String,
+}
+
 impl IncidentRun {
     /// Lists the documented times and facts that the run fails to reproduce, and the what-ifs that
     /// miss their stated results. The run must be complete.
@@ -18,7 +24,7 @@ impl IncidentRun {
 
     fn fact_problem(&self, index: usize) -> Option<Problem> {
         let fact = &self.incident.facts[index];
-        let (found, expected) = self.missed_fact(&fact.test)?;
+        let Mismatch { found, expected } = self.missed_fact(&fact.test)?;
         let path = [Field("facts"), Item(index), Field("test")];
         Some(Problem::at(&path, format!("the run misses \"{}\": {found}", fact.says), expected))
     }
@@ -32,7 +38,7 @@ impl IncidentRun {
         let run = Rerun::new(incident, scenario, incident.seed).finish();
 
         for (test_index, test) in result.tests.iter().enumerate() {
-            if let Some((found, expected)) = run.missed_fact(test) {
+            if let Some(Mismatch { found, expected }) = run.missed_fact(test) {
                 let path = [
                     Field("what_ifs"),
                     Item(index),
@@ -93,9 +99,8 @@ impl IncidentRun {
         None
     }
 
-    /// Checks the run against one documented fact about the real outage. On a mismatch, returns the
-    /// actual and the expected value as text.
-    pub fn missed_fact(&self, test: &Test) -> Option<(String, String)> {
+    /// Checks the run against one documented fact about the real outage.
+    pub fn missed_fact(&self, test: &Test) -> Option<Mismatch> {
         let incident = self.incident;
         match test {
             Test::Point { gauge, at, is: expected, within } => {
@@ -104,7 +109,7 @@ impl IncidentRun {
                     let found = format!("{} at {at}", self.describe_gauge(gauge, sample));
                     let expected = incident.format_gauge(gauge, *expected);
                     let within = incident.format_gauge(gauge, *within);
-                    return Some((found, format!("{expected} ± {within}")));
+                    return Some(Mismatch { found, expected: format!("{expected} ± {within}") });
                 }
             }
             Test::Holds { at, when } => {
@@ -112,16 +117,17 @@ impl IncidentRun {
                 if !self.holds(when, sample) {
                     let found =
                         format!("{} at {at}", self.describe_gauges(when, sample).join(", "));
-                    return Some((found, "the condition to hold at that time".to_owned()));
+                    let expected = "the condition to hold at that time".to_owned();
+                    return Some(Mismatch { found, expected });
                 }
             }
             Test::Figure { name, is: expected, within } => {
                 let value = self.statistic(&incident.figures.get(name)?.is);
                 if (value - expected).abs() > *within {
-                    return Some((
-                        format!("`{name}` is {value}"),
-                        format!("{expected} ± {within}"),
-                    ));
+                    return Some(Mismatch {
+                        found: format!("`{name}` is {value}"),
+                        expected: format!("{expected} ± {within}"),
+                    });
                 }
             }
         }

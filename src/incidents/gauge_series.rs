@@ -49,9 +49,9 @@ impl GaugeReader<'_> {
                 part: client.within_slo,
                 whole: client.dependencies.iter().map(|calls| calls.attempts).sum(),
             }),
-            Measure::Fresh(client) => self.ratios(client, &|client| {
-                let (responses, stale) = client.responses;
-                Ratio { part: responses - stale, whole: responses }
+            Measure::Fresh(client) => self.ratios(client, &|client| Ratio {
+                part: client.responses - client.stale_responses,
+                whole: client.responses,
             }),
             Measure::Share(name, state) => {
                 let total = self.graph.parts.get(name).map_or(1, |service| service.copies);

@@ -42,7 +42,7 @@ fn crash_of_leak(
     onset: Instant,
 ) -> Option<Instant> {
     let FaultSpec::Leak { latent, gray, .. } = *fault.spec.inner() else { return None };
-    let (crash, ..) = session.lives().find(|(at, node, state)| {
+    let (crash, ..) = session.process_changes().find(|(at, node, state)| {
         *state == ProcessState::Down && targets.contains(node) && *at >= onset + latent + gray
     })?;
     Some(crash)

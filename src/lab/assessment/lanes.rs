@@ -260,7 +260,9 @@ impl<'a> Assessment<'a> {
     /// Lists the periods in which at least `count` of `nodes` were crashed or paused.
     pub(super) fn while_stopped(&self, nodes: &[Address], count: usize) -> Vec<Bar> {
         let (mut stopped, mut since, mut bars) = (BTreeSet::new(), None, Vec::new());
-        for (at, node, state) in self.session.lives().filter(|life| nodes.contains(&life.1)) {
+        for (at, node, state) in
+            self.session.process_changes().filter(|life| nodes.contains(&life.1))
+        {
             if state == ProcessState::Up {
                 stopped.remove(&node);
             } else {

@@ -283,8 +283,8 @@ impl Session {
     }
 
     /// Lists the crashes, pauses and restarts up to the current position, oldest first.
-    pub(crate) fn lives(&self) -> impl Iterator<Item = (Instant, Address, ProcessState)> {
-        self.current.history.faults.lives(self.next_record())
+    pub(crate) fn process_changes(&self) -> impl Iterator<Item = (Instant, Address, ProcessState)> {
+        self.current.history.faults.process_changes(self.next_record())
     }
 
     /// Returns whether a peer that has not crashed suspects a node, or has declared it dead.

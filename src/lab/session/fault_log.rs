@@ -255,7 +255,7 @@ impl FaultLog {
     }
 
     /// Lists the crashes, pauses and restarts before the trace record `next`, oldest first.
-    pub(crate) fn lives(
+    pub(crate) fn process_changes(
         &self,
         next: EventId,
     ) -> impl Iterator<Item = (Instant, Address, ProcessState)> {

@@ -110,9 +110,10 @@ pub struct Service {
     /// Number of this client's requests that had their first failed attempt in this sampling
     /// period. Later failed attempts of the same request are not counted.
     pub failed: u32,
-    /// The number of successful responses to this client, and the number of those that had stale
-    /// data.
-    pub responses: (u32, u32),
+    /// Number of successful responses to this client.
+    pub responses: u32,
+    /// Number of those that had stale data.
+    pub stale_responses: u32,
     /// Number of this client's attempts that were answered within the latency SLO.
     pub within_slo: u32,
     pub totals: Totals,
@@ -141,11 +142,11 @@ impl Service {
     #[cfg(test)]
     pub fn numbers(&self) -> Vec<u32> {
         let Totals { backlog, dead_lettered, unreplicated_writes, actions } = self.totals;
-        let Service { started, succeeded, failed, within_slo, .. } = *self;
-        let (responses, stale) = self.responses;
+        let Service { started, succeeded, failed, responses, stale_responses, within_slo, .. } =
+            *self;
 
         let mut numbers = self.instances.map(u32::from).to_vec();
-        numbers.extend([started, succeeded, failed, responses, stale, within_slo]);
+        numbers.extend([started, succeeded, failed, responses, stale_responses, within_slo]);
         numbers.extend([backlog, dead_lettered, unreplicated_writes, actions]);
         for &Dependency { in_rotation, attempts, answered } in &self.dependencies {
             numbers.extend([in_rotation.into(), attempts, answered]);
@@ -159,7 +160,7 @@ impl Service {
         let (totals, numbers) = numbers.split_first_chunk()?;
         let (dependencies, _) = numbers.as_chunks();
 
-        let [started, succeeded, failed, responses, stale, within_slo] = *traffic;
+        let [started, succeeded, failed, responses, stale_responses, within_slo] = *traffic;
         let [backlog, dead_lettered, unreplicated_writes, actions] = *totals;
         let dependencies = dependencies.iter().map(|&[in_rotation, attempts, answered]| {
             Dependency { in_rotation: in_rotation as u16, attempts, answered }
@@ -169,7 +170,8 @@ impl Service {
             started,
             succeeded,
             failed,
-            responses: (responses, stale),
+            responses,
+            stale_responses,
             within_slo,
             totals: Totals { backlog, dead_lettered, unreplicated_writes, actions },
             dependencies: dependencies.collect(),
@@ -374,9 +376,8 @@ impl Meter {
             ClientReport::Returned { call, outcome, .. } => {
                 let was_retried = self.retried.remove(&(client, call.serial));
                 counts.succeeded += u32::from(!was_retried);
-                let (responses, stale) = &mut counts.responses;
-                *responses += 1;
-                *stale += u32::from(outcome == Outcome::OLD);
+                counts.responses += 1;
+                counts.stale_responses += u32::from(outcome == Outcome::OLD);
             }
             ClientReport::GaveUp { call, .. } => {
                 let was_retried = self.retried.remove(&(client, call.serial));

@@ -431,14 +431,15 @@ impl Beat {
         Some(format!("{ANSWER_PREFIX}{name}"))
     }
 
-    /// Lists the label of each option or action, with its reply.
-    pub fn choices(&self) -> Vec<(&str, &str)> {
+    /// Lists the texts of the options or actions.
+    pub fn choices(&self) -> Vec<ChoiceTexts<'_>> {
         match self {
             Beat::Say { .. } => Vec::new(),
             Beat::Ask { options, .. } => options.iter().map(Choice::texts).collect(),
-            Beat::Try { actions, .. } => {
-                actions.iter().map(|action| (&*action.text, &*action.reply)).collect()
-            }
+            Beat::Try { actions, .. } => actions
+                .iter()
+                .map(|action| ChoiceTexts { label: &action.text, reply: &action.reply })
+                .collect(),
         }
     }
 
@@ -489,10 +490,17 @@ impl Beat {
     }
 }
 
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ChoiceTexts<'a> {
+    pub label: &'a str,
+    /// What the lesson says if it is chosen.
+    pub reply: &'a str,
+}
+
 impl Choice {
-    pub fn texts(&self) -> (&str, &str) {
-        let (Choice::Right(text, reply) | Choice::Wrong(text, reply)) = self;
-        (text, reply)
+    pub fn texts(&self) -> ChoiceTexts<'_> {
+        let (Choice::Right(label, reply) | Choice::Wrong(label, reply)) = self;
+        ChoiceTexts { label, reply }
     }
 
     pub const fn is_right(&self) -> bool {

@@ -36,8 +36,8 @@ fn check_pace(lesson: &CourseLesson) -> Vec<Problem> {
     let mut without_decision = 0;
     for (place, beat) in lesson.beats() {
         let choices = beat.choices();
-        for (index, (_, reply)) in choices.iter().enumerate() {
-            problems.extend(check_length(reply, &path(place, &beat.choice_path(index))));
+        for (index, choice) in choices.iter().enumerate() {
+            problems.extend(check_length(choice.reply, &path(place, &beat.choice_path(index))));
         }
         problems.extend(check_length(&beat.text(), &path(place, &[Field("text")])));
 
@@ -72,8 +72,8 @@ fn check_length(text: &str, path: &[PathStep]) -> Option<Problem> {
 /// Estimates the time that a beat takes: its text, its choices, the decision and one reply.
 fn time_in_words(beat: &Beat) -> usize {
     let choices = beat.choices();
-    let labels: usize = choices.iter().map(|(label, _)| word_count(label)).sum();
-    let decision = choices.first().map_or(0, |(_, reply)| DECISION_WORDS + word_count(reply));
+    let labels: usize = choices.iter().map(|choice| word_count(choice.label)).sum();
+    let decision = choices.first().map_or(0, |choice| DECISION_WORDS + word_count(choice.reply));
     word_count(&beat.text()) + labels + decision
 }
 

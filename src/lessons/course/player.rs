@@ -237,7 +237,7 @@ impl Player {
     /// Returns the reply to the latest choice.
     pub fn reply(&self) -> Option<Reply> {
         let Chosen { choice, is_right } = *self.turn().chosen.last()?;
-        let (_, reply) = self.beat().choices()[choice];
+        let reply = self.beat().choices()[choice].reply;
         Some(Reply { phrase: Phrase::of(reply, self.turn().picture()), is_right })
     }
 

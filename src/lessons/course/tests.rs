@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::format::ChoiceTexts;
 use super::format::{Beat, Choice};
 use super::player::Player;
 use super::retry_links::{LINKS, same_point};
@@ -263,7 +264,7 @@ fn questions() -> Vec<Vec<Choice>> {
 #[test]
 fn most_right_answers_point_at_their_evidence_in_the_picture() {
     let all = questions();
-    let points = |it: &&Choice| it.is_right() && it.texts().1.contains("](");
+    let points = |it: &&Choice| it.is_right() && it.texts().reply.contains("](");
     let count = all.iter().flatten().filter(points).count();
     println!("{count} of {}", all.len());
     assert!(2 * count >= all.len());
@@ -364,7 +365,7 @@ fn every_reply_teaches_the_change_that_undoes_itself() {
     let course_lesson = course_lesson(name, text);
     let asks = |beat: &&Beat| beat.key().is_some_and(|key| key == "beat:prevent");
     let beat = course_lesson.beats().map(|(_, beat)| beat).find(asks).expect("the lesson asks it");
-    for (choice, reply) in beat.choices() {
+    for ChoiceTexts { label: choice, reply } in beat.choices() {
         assert!(reply.contains("undo a change by themselves"), "{choice}");
     }
 }
@@ -372,7 +373,7 @@ fn every_reply_teaches_the_change_that_undoes_itself() {
 #[test]
 fn all_options_of_a_question_give_a_reason_or_none_does() {
     let has_reason = |it: &Choice| {
-        let text = it.texts().0;
+        let text = it.texts().label;
         ["Yes, ", "No, ", ", as ", ", by ", ", so ", "because", "until"]
             .iter()
             .any(|it| text.contains(it))
@@ -442,7 +443,7 @@ fn assert_no_rule_predicts(all: &[Vec<Choice>]) {
             let marks = options
                 .iter()
                 .enumerate()
-                .map(|(k, it)| (rule(k, &markup::plain(it.texts().0)), it));
+                .map(|(k, it)| (rule(k, &markup::plain(it.texts().label)), it));
             let best = marks.clone().map(|it| it.0).max();
             let picked: Vec<_> = marks.filter(|it| Some(it.0) == best).collect();
             picked.iter().filter(|it| it.1.is_right()).count() as f64 / picked.len() as f64

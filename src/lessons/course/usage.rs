@@ -8,6 +8,7 @@ use super::CourseLesson;
 use super::claim::Claim;
 use super::conditions::message_words;
 use super::evidence::{doubtful, is_target, meaningless};
+use super::format::ChoiceTexts;
 use super::format::{Beat, Member, Part, Step, path};
 use super::messages::Filter;
 use super::moves::Move;
@@ -431,7 +432,7 @@ impl Usage {
         self.doubtful.extend(problems.into_iter().map(|problem| problem.under(&beat_path)));
 
         let beat = open.beat();
-        for (index, (choice, _)) in beat.choices().into_iter().enumerate() {
+        for (index, ChoiceTexts { label: choice, .. }) in beat.choices().into_iter().enumerate() {
             let choice_path = path(turn.place, &beat.choice_path(index));
             self.pointing_choices.extend(misplaced_pointer(choice, turn.picture(), &choice_path));
         }

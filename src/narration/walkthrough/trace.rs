@@ -258,13 +258,14 @@ impl<'a> Trace<'a> {
 
     /// Returns whether a node is neither crashed nor paused at a time.
     pub fn is_running(&self, node: Address, at: Instant) -> bool {
-        let changes = self.session.lives().filter(|(time, who, _)| *who == node && *time <= at);
+        let changes =
+            self.session.process_changes().filter(|(time, who, _)| *who == node && *time <= at);
         changes.last().is_none_or(|(_, _, state)| state == ProcessState::Up)
     }
 
     /// Returns whether a node does not run at any time in a period.
     pub fn is_down_during(&self, node: Address, start: Instant, end: Instant) -> bool {
-        let mut changes = self.session.lives().filter(|(_, who, _)| *who == node);
+        let mut changes = self.session.process_changes().filter(|(_, who, _)| *who == node);
         !self.is_running(node, start) && !changes.any(|(at, ..)| at > start && at <= end)
     }
 

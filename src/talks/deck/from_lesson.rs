@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::{Deck, Slide};
-use crate::lessons::course::format::{Beat, Member};
+use crate::lessons::course::format::{Beat, ChoiceTexts, Member};
 use crate::lessons::course::player::Player;
 use crate::lessons::course::{CourseLesson, markup};
 use crate::sim::Span;
@@ -36,11 +36,11 @@ fn slides(lesson: &CourseLesson) -> Vec<(Slide, TalkStep)> {
             let reply = |outcome: &Player| {
                 outcome.reply().map(|reply| reply.phrase.plain()).unwrap_or_default()
             };
-            let answer = |(place, (it, (text, _))): (usize, (&Player, (&str, &str)))| {
+            let answer = |(place, (outcome, choice)): (usize, (&Player, ChoiceTexts<'_>))| {
                 if place == right {
-                    Answer::Right(text.to_owned(), String::new())
+                    Answer::Right(choice.label.to_owned(), String::new())
                 } else {
-                    Answer::Wrong(markup::plain(text), reply(it))
+                    Answer::Wrong(markup::plain(choice.label), reply(outcome))
                 }
             };
             let offered = || {
@@ -55,7 +55,7 @@ fn slides(lesson: &CourseLesson) -> Vec<(Slide, TalkStep)> {
             let question =
                 format!("{} {}", open.turn().picture().describe(), step.says).trim().to_owned();
             slide.question =
-                Some(std::mem::replace(&mut slide.caption, beat.choices()[right].1.to_owned()));
+                Some(std::mem::replace(&mut slide.caption, beat.choices()[right].reply.to_owned()));
             step = TalkStep {
                 asks: Some(Question { question, answers }),
                 ..caption_step(&slide.name, Span::ZERO, &reply(&outcomes[right]))

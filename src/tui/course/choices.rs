@@ -2,6 +2,7 @@
 
 use super::LessonScreen;
 use crate::lessons::course::format::Beat;
+use crate::lessons::course::format::ChoiceTexts;
 use crate::tui::page::choices::{Choice, Choices, Look};
 
 fn look(screen: &LessonScreen, index: usize) -> Look {
@@ -27,7 +28,7 @@ fn look(screen: &LessonScreen, index: usize) -> Look {
 
 fn lay_out(beat: &Beat, look: impl Fn(usize) -> Look, width: u16) -> Choices {
     let mut choices = Vec::new();
-    for (index, (label, _)) in beat.choices().into_iter().enumerate() {
+    for (index, ChoiceTexts { label, .. }) in beat.choices().into_iter().enumerate() {
         choices.push(Choice { number: index + 1, text: label.to_owned(), look: look(index) });
     }
     Choices::new(&choices, width)

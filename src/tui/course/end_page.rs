@@ -73,7 +73,7 @@ fn missed_line(question: &MissedQuestion<'_>) -> String {
     let text = markup::plain(&question.beat.text());
     let choices = question.beat.choices();
     match question.choice.and_then(|index| choices.get(index)) {
-        Some((label, _)) => format!("✗ {text} You chose: {label}."),
+        Some(choice) => format!("✗ {text} You chose: {}.", choice.label),
         None => format!("✗ {text} You skipped it."),
     }
 }

@@ -18,6 +18,7 @@ use ratatui::layout::Rect;
 pub(crate) use check::{check, unknown_names};
 
 use crate::lessons::course::CourseLesson;
+use crate::lessons::course::format::ChoiceTexts;
 use crate::lessons::course::format::Member;
 use crate::lessons::course::player::Player;
 use crate::lessons::short_path::Stop;
@@ -134,7 +135,9 @@ impl LessonScreen {
 
         let mut parts = vec![text, player.turn().picture().describe()];
         if player.is_open() {
-            for (index, (label, _)) in player.beat().choices().into_iter().enumerate() {
+            for (index, ChoiceTexts { label, .. }) in
+                player.beat().choices().into_iter().enumerate()
+            {
                 parts.push(format!("{}: {label}.", index + 1));
             }
         }

@@ -128,7 +128,7 @@ impl Layout<'_> {
     fn longest_reply(&self, beat: &Beat, picture: &Picture) -> Option<u16> {
         // Both marks have the same width.
         let is_right = true;
-        let replies = beat.choices().into_iter().map(|(_, reply)| Phrase::of(reply, picture));
+        let replies = beat.choices().into_iter().map(|choice| Phrase::of(choice.reply, picture));
         replies.map(|reply| self.reply(&reply, is_right, &[]).len() as u16).max()
     }
 

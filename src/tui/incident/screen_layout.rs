@@ -521,8 +521,15 @@ impl<'a> RowBudget<'a> {
     }
 }
 
-/// Returns whether the story has told a step yet, and whether it is over.
-pub(in crate::tui) fn progress(player: &IncidentPlayer, lab: &Lab) -> (bool, bool) {
+pub(in crate::tui) struct StoryProgress {
+    pub has_told_a_step: bool,
+    pub is_over: bool,
+}
+
+pub(in crate::tui) fn progress(player: &IncidentPlayer, lab: &Lab) -> StoryProgress {
     let view = View::of(player, lab);
-    (view.selected().is_some(), view.measurements.is_over())
+    StoryProgress {
+        has_told_a_step: view.selected().is_some(),
+        is_over: view.measurements.is_over(),
+    }
 }

@@ -37,7 +37,7 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
         ],
         Page::ExternalAccount | Page::Sources => vec![arrows("scroll", "Scrolls the page.")],
         Page::Cascade | Page::Chart | Page::Summary => {
-            let (has_steps, is_over) = incident::progress(player, lab);
+            let progress = incident::progress(player, lab);
             let compare = one(Action::Compare, "what if", "Compares the outage with a what-if.");
             let retold = one(
                 Action::Observe,
@@ -47,7 +47,7 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
             let mut retold = player.incident.retold_by.as_ref().map(|_| retold);
             let goes_on = lab.is_telling_story() && player.page != Page::Summary;
             let heal = match lab.repair_offer() {
-                _ if is_over => None,
+                _ if progress.is_over => None,
                 Some(Ok(_)) => {
                     Some(one(Action::Heal, "repair", "Repairs the outage at this moment."))
                 }
@@ -56,21 +56,25 @@ pub(crate) fn of_incident(lab: &Lab) -> Vec<Offer> {
                 }
                 Some(Err(_)) | None => None,
             };
-            let takes_faults = !is_over && player.compared_what_ifs.is_empty();
+            let takes_faults = !progress.is_over && player.compared_what_ifs.is_empty();
             let offers = [
                 goes_on.then(|| one(Action::Open, "next", "Goes on with the story.")),
-                (!is_over).then(|| {
+                (!progress.is_over).then(|| {
                     one(Action::Run, if lab.running { "pause" } else { "run" }, "Runs or pauses.")
                 }),
-                retold.take_if(|_| is_over && player.is_baseline(lab.session())),
+                retold.take_if(|_| progress.is_over && player.is_baseline(lab.session())),
                 heal,
                 takes_faults
                     .then(|| Offer::new(&CLASSES, "fault", "Injects a fault of that class.")),
                 (!player.incident.what_ifs.is_empty()).then_some(compare),
-                has_steps.then(|| one(Action::Why, "why", "Explains the selected step.")),
+                progress
+                    .has_told_a_step
+                    .then(|| one(Action::Why, "why", "Explains the selected step.")),
                 Some(one(Action::Details, "sources", "Lists the sources, and what is assumed.")),
                 Some(Offer::new(&MILESTONES, "step", "Goes to the previous or next step.")),
-                has_steps.then(|| arrows("all steps", "Lists the steps so far, and selects one.")),
+                progress
+                    .has_told_a_step
+                    .then(|| arrows("all steps", "Lists the steps so far, and selects one.")),
                 retold,
                 Some(one(Action::GoTo, "go to", "Goes to a time of the day.")),
                 Some(one(Action::Picture, "chart", "Enlarges the chart.")),

@@ -28,7 +28,7 @@ pub(super) fn lost_quorum(trace: &Trace<'_>) -> Events {
     let [attempt, lack] = failed_attempt(trace)?;
     let (gave_up, waited) = trace.given_up(trace.session.record(lack.record())?)?;
     // In a crash loop, other nodes would be running while the sentence is still on the screen.
-    if trace.session.lives().any(|(at, ..)| at > attempt.at) {
+    if trace.session.process_changes().any(|(at, ..)| at > attempt.at) {
         return None;
     }
     let gives_up = trace.event(gave_up, waited)?.about(lack.topic);

@@ -58,7 +58,7 @@ fn comeback(trace: &Trace<'_>, node: Address, at: Instant) -> Comeback {
             && fault.at >= trace.fault.fault.at
             && session.targets_of(fault.id).unwrap_or_default().contains(&node)
     });
-    let starts = session.lives().any(|(time, who, _)| who == node && time == at);
+    let starts = session.process_changes().any(|(time, who, _)| who == node && time == at);
     match trace.fault.effect {
         FaultEffect::Paused => Comeback::Resumption,
         _ if starts && is_wiped && session.facts().uses_disk => Comeback::EmptyDisk,

@@ -77,7 +77,7 @@ fn crash_loop(run: &Assessment<'_>, fault: &AssessedFault) -> Option<String> {
         return None;
     }
     let node = fault.targets.iter().find(|node| {
-        let crashes = run.session.lives().filter(|(at, who, state)| {
+        let crashes = run.session.process_changes().filter(|(at, who, state)| {
             *at >= fault.onset && who == *node && *state == ProcessState::Down
         });
         crashes.count() > 1

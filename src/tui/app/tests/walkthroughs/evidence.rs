@@ -131,7 +131,8 @@ fn a_node_that_a_leak_has_crashed_is_no_longer_slow() {
     run.press("5m");
     run.advance(12_000);
     let session = run.lab().session();
-    let (crash, ..) = session.lives().find(|life| life.2 == ProcessState::Down).expect("a crash");
+    let (crash, ..) =
+        session.process_changes().find(|life| life.2 == ProcessState::Down).expect("a crash");
     let lanes = Assessment::of(session).error_lanes();
     let slow = lanes.iter().find(|lane| matches!(lane.what.kind, ErrorKind::Direct(..)));
     assert_eq!(slow.expect("it was slow").bars[0].end, crash);
