@@ -292,7 +292,7 @@ impl CallMeter {
     fn count_request(&mut self, source: usize, report: &ClientReport, now: Instant) {
         let history = self.sources.entry(source).or_default();
         let Some(call) = report.call() else { return };
-        // A request can have attempts at several instances, so the client also stands in as callee.
+        // A request can have attempts at several instances, so the client counts as the callee.
         let request =
             AttemptId { caller: call.client, callee: call.client, number: u64::from(call.serial) };
 
