@@ -1,4 +1,17 @@
 //! A growable list whose clones share everything except a short tail.
+//!
+//! Older items are stored in fixed-size, reference-counted chunks, which are copied on write. The
+//! newest items are in a plain vector, the *tail*. When the tail grows long, its older items move
+//! into new chunks.
+//!
+//! Popping from the front only counts the items as gone, until their whole chunk can be dropped.
+//! With chunks of 4 items instead of 32:
+//!
+//! ```text
+//! shared                      tail
+//! [x x 0 1] [2 3 4 5]         [6 7 8 9 10]
+//!  ^^^ popped = 2              ^ shared_len = 6
+//! ```
 
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
@@ -41,20 +54,20 @@ impl<T: Clone> ChunkedList<T> {
 
     #[inline]
     pub fn get(&self, index: usize) -> Option<&T> {
-        match index.checked_sub(self.shared_len) {
-            Some(index) => self.tail.get(index),
-            None => Some(
-                &self.shared[(index + self.popped) / CHUNK_LEN][(index + self.popped) % CHUNK_LEN],
-            ),
+        if let Some(tail_index) = index.checked_sub(self.shared_len) {
+            return self.tail.get(tail_index);
         }
+        let position = index + self.popped;
+        Some(&self.shared[position / CHUNK_LEN][position % CHUNK_LEN])
     }
 
     pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {
-        if let Some(index) = index.checked_sub(self.shared_len) {
-            return self.tail.get_mut(index);
+        if let Some(tail_index) = index.checked_sub(self.shared_len) {
+            return self.tail.get_mut(tail_index);
         }
-        let index = index + self.popped;
-        Some(&mut Arc::make_mut(&mut self.shared[index / CHUNK_LEN])[index % CHUNK_LEN])
+        let position = index + self.popped;
+        let chunk = Arc::make_mut(&mut self.shared[position / CHUNK_LEN]);
+        Some(&mut chunk[position % CHUNK_LEN])
     }
 
     #[inline]
@@ -84,6 +97,8 @@ impl<T: Clone> ChunkedList<T> {
 
     pub fn truncate(&mut self, len: usize) {
         if len < self.shared_len {
+            // Drop everything after the chunk that contains index `len`, and make that chunk the
+            // tail.
             self.shared.truncate((len + self.popped) / CHUNK_LEN + 1);
             self.shared_len = self.shared.len() * CHUNK_LEN - self.popped;
             self.tail.clear();
@@ -98,7 +113,8 @@ impl<T: Clone> ChunkedList<T> {
             self.tail.remove(0);
             return Some(first);
         }
-        (self.popped, self.shared_len) = ((self.popped + 1) % CHUNK_LEN, self.shared_len - 1);
+        self.popped = (self.popped + 1) % CHUNK_LEN;
+        self.shared_len -= 1;
         if self.popped == 0 {
             self.shared.pop_front();
         }
@@ -111,20 +127,25 @@ impl<T: Clone> ChunkedList<T> {
     pub fn binary_search<K: Ord + Copy>(
         &self,
         key: K,
-        of: impl Fn(&T) -> K,
+        key_of: impl Fn(&T) -> K,
     ) -> Result<usize, usize> {
-        let (mut low, mut high) = (0, self.len());
-        if self.last().is_none_or(|last| of(last) < key) {
-            return Err(high);
+        // Handle a key beyond the last item first. After this, the search ends on an existing item.
+        if self.last().is_none_or(|last| key_of(last) < key) {
+            return Err(self.len());
         }
-        if self.tail.first().is_some_and(|first| of(first) <= key) {
-            low = self.shared_len;
-        }
+
+        let belongs_in_tail = self.tail.first().is_some_and(|first| key_of(first) <= key);
+        let mut low = if belongs_in_tail { self.shared_len } else { 0 };
+        let mut high = self.len();
         while low < high {
             let middle = low + (high - low) / 2;
-            if of(&self[middle]) < key { low = middle + 1 } else { high = middle }
+            if key_of(&self[middle]) < key {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
         }
-        if of(&self[low]) == key { Ok(low) } else { Err(low) }
+        if key_of(&self[low]) == key { Ok(low) } else { Err(low) }
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &T> {
@@ -140,6 +161,7 @@ impl<T: Clone> ChunkedList<T> {
 
     /// Moves the older items of the unshared tail into chunks that clones can share.
     fn share(&mut self) {
+        // Move whole chunks only, and leave at least one chunk's worth of items in the tail.
         let count = (self.tail.len() / CHUNK_LEN - 1) * CHUNK_LEN;
         for chunk in self.tail[..count].chunks(CHUNK_LEN) {
             self.shared.push_back(chunk.into());
@@ -154,14 +176,20 @@ impl<T: Clone> ChunkedList<T> {
         if index >= self.shared_len {
             return;
         }
-        let owned = self.shared.split_off((index + self.popped) / CHUNK_LEN);
-        let gone = if self.shared.is_empty() { std::mem::take(&mut self.popped) } else { 0 };
-        let mut end = Vec::with_capacity(owned.len() * CHUNK_LEN + self.tail.len() + 1);
-        owned.iter().for_each(|chunk| end.extend_from_slice(chunk));
-        end.drain(..gone);
-        self.shared_len -= end.len();
-        end.append(&mut self.tail);
-        self.tail = end;
+        let chunks = self.shared.split_off((index + self.popped) / CHUNK_LEN);
+        let mut new_tail = Vec::with_capacity(chunks.len() * CHUNK_LEN + self.tail.len() + 1);
+        for chunk in &chunks {
+            new_tail.extend_from_slice(chunk);
+        }
+        if self.shared.is_empty() {
+            // The first chunk was copied too, including the items that were popped from it.
+            new_tail.drain(..self.popped);
+            self.popped = 0;
+        }
+
+        self.shared_len -= new_tail.len();
+        new_tail.append(&mut self.tail);
+        self.tail = new_tail;
     }
 }
 
@@ -169,13 +197,13 @@ impl<T: Clone> Index<usize> for ChunkedList<T> {
     type Output = T;
 
     fn index(&self, index: usize) -> &T {
-        self.get(index).expect("a place lies within the list")
+        self.get(index).expect("the index is within the list")
     }
 }
 
 impl<T: Clone> IndexMut<usize> for ChunkedList<T> {
     fn index_mut(&mut self, index: usize) -> &mut T {
-        self.get_mut(index).expect("a place lies within the list")
+        self.get_mut(index).expect("the index is within the list")
     }
 }
 
@@ -204,7 +232,9 @@ impl<T: Clone + Ord> Ord for ChunkedList<T> {
 impl<T: Clone + Hash> Hash for ChunkedList<T> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.len().hash(state);
-        self.iter().for_each(|item| item.hash(state));
+        for item in self.iter() {
+            item.hash(state);
+        }
     }
 }
 

@@ -34,13 +34,14 @@ impl<K: Copy + Eq + Hash, V> Table<K, V> {
     pub fn get_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
         let entry =
             self.0.entry(hash(key), |(stored, _)| *stored == key, |(stored, _)| hash(*stored));
-        &mut entry.or_insert_with(|| (key, make())).into_mut().1
+        let (_, value) = entry.or_insert_with(|| (key, make())).into_mut();
+        value
     }
 
     #[inline]
     pub fn remove(&mut self, key: K) -> Option<V> {
-        let ((_, value), _) =
-            self.0.find_entry(hash(key), |(stored, _)| *stored == key).ok()?.remove();
+        let entry = self.0.find_entry(hash(key), |(stored, _)| *stored == key).ok()?;
+        let ((_, value), _) = entry.remove();
         Some(value)
     }
 
@@ -77,9 +78,11 @@ impl Hasher for FoldingHasher {
 
     #[inline]
     fn write(&mut self, bytes: &[u8]) {
-        for bytes in bytes.chunks(8) {
+        for chunk in bytes.chunks(8) {
             let mut word = [0; 8];
-            word[..bytes.len()].copy_from_slice(bytes);
+            word[..chunk.len()].copy_from_slice(chunk);
+            // Multiply by 2^64 divided by the golden ratio, which spreads the bits, and fold the
+            // two halves of the product into one word.
             let product = u128::from(self.0 ^ u64::from_le_bytes(word)) * 0x9E37_79B9_7F4A_7C15;
             self.0 = product as u64 ^ (product >> 64) as u64;
         }

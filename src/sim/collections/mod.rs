@@ -4,7 +4,7 @@
 //! the newest entries, so the chunked list and the snapshot map store those unshared and share only
 //! the rest. The slab and the hash table are for small data and are cloned in full.
 //!
-//! The small map and the sort exist to keep the build short, and are used throughout the crate.
+//! The small map exists to keep the build short, and is used throughout the crate.
 //!
 //! Non-goals: iterating over a table in hash order.
 
@@ -13,11 +13,9 @@ mod hash_table;
 mod slab;
 mod small_map;
 mod snapshot_map;
-mod sort;
 
 pub use chunked_list::ChunkedList;
 pub use hash_table::Table;
 pub use slab::Slab;
 pub(crate) use small_map::SmallMap;
 pub use snapshot_map::SnapshotMap;
-pub(crate) use sort::Sort;

@@ -47,7 +47,7 @@ impl<T> Slab<T> {
     #[inline(always)]
     pub fn remove(&mut self, slot: u32) -> T {
         self.free.push(slot);
-        self.entries[slot as usize].take().expect("a number is given back once")
+        self.entries[slot as usize].take().expect("a slot is freed only once")
     }
 }
 
@@ -55,12 +55,12 @@ impl<T> Index<u32> for Slab<T> {
     type Output = T;
 
     fn index(&self, slot: u32) -> &T {
-        self.entries[slot as usize].as_ref().expect("a number is not used once it is given back")
+        self.entries[slot as usize].as_ref().expect("a freed slot is not used")
     }
 }
 
 impl<T> IndexMut<u32> for Slab<T> {
     fn index_mut(&mut self, slot: u32) -> &mut T {
-        self.entries[slot as usize].as_mut().expect("a number is not used once it is given back")
+        self.entries[slot as usize].as_mut().expect("a freed slot is not used")
     }
 }

@@ -39,11 +39,11 @@ impl<K, V> SmallMap<K, V> {
     }
 
     pub fn iter(&self) -> Pairs<slice::Iter<'_, K>, slice::Iter<'_, V>> {
-        Pairs(self.keys.iter(), self.values.iter())
+        Pairs { keys: self.keys.iter(), values: self.values.iter() }
     }
 
     pub fn iter_mut(&mut self) -> Pairs<slice::Iter<'_, K>, slice::IterMut<'_, V>> {
-        Pairs(self.keys.iter(), self.values.iter_mut())
+        Pairs { keys: self.keys.iter(), values: self.values.iter_mut() }
     }
 
     pub fn keys(&self) -> slice::Iter<'_, K> {
@@ -63,16 +63,16 @@ impl<K, V> SmallMap<K, V> {
     }
 
     pub fn retain(&mut self, mut keep: impl FnMut(&K, &mut V) -> bool) {
-        let mut kept = 0;
-        for at in 0..self.len() {
-            if keep(&self.keys[at], &mut self.values[at]) {
-                self.keys.swap(kept, at);
-                self.values.swap(kept, at);
-                kept += 1;
+        let mut retained = 0;
+        for index in 0..self.len() {
+            if keep(&self.keys[index], &mut self.values[index]) {
+                self.keys.swap(retained, index);
+                self.values.swap(retained, index);
+                retained += 1;
             }
         }
-        self.keys.truncate(kept);
-        self.values.truncate(kept);
+        self.keys.truncate(retained);
+        self.values.truncate(retained);
     }
 
     pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
@@ -100,19 +100,19 @@ impl<K, V> SmallMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        let at = search(&self.keys, key).ok()?;
-        self.keys.remove(at);
-        Some(self.values.remove(at))
+        let index = search(&self.keys, key).ok()?;
+        self.keys.remove(index);
+        Some(self.values.remove(index))
     }
 }
 
 impl<K: Ord, V> SmallMap<K, V> {
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         match search(&self.keys, &key) {
-            Ok(at) => Some(mem::replace(&mut self.values[at], value)),
-            Err(at) => {
-                self.keys.insert(at, key);
-                self.values.insert(at, value);
+            Ok(index) => Some(mem::replace(&mut self.values[index], value)),
+            Err(index) => {
+                self.keys.insert(index, key);
+                self.values.insert(index, value);
                 None
             }
         }
@@ -124,12 +124,13 @@ impl<K: Ord, V> SmallMap<K, V> {
 
     pub fn range(
         &self,
-        keys: impl RangeBounds<K>,
+        range: impl RangeBounds<K>,
     ) -> Pairs<slice::Iter<'_, K>, slice::Iter<'_, V>> {
-        let (from, to) = (keys.start_bound(), keys.end_bound());
-        let start = self.keys.partition_point(|key| !(from, Bound::Unbounded).contains(key));
-        let end = self.keys.partition_point(|key| (Bound::Unbounded, to).contains(key));
-        Pairs(self.keys[start..end].iter(), self.values[start..end].iter())
+        let from_start = (range.start_bound(), Bound::Unbounded);
+        let up_to_end = (Bound::Unbounded, range.end_bound());
+        let start = self.keys.partition_point(|key| !from_start.contains(key));
+        let end = self.keys.partition_point(|key| up_to_end.contains(key));
+        Pairs { keys: self.keys[start..end].iter(), values: self.values[start..end].iter() }
     }
 }
 
@@ -154,15 +155,15 @@ impl<'a, K: Ord, V> Entry<'a, K, V> {
 
     pub fn or_insert_with(self, make: impl FnOnce() -> V) -> &'a mut V {
         let Entry { map, key } = self;
-        let at = match search(&map.keys, &key) {
-            Ok(at) => at,
-            Err(at) => {
-                map.values.insert(at, make());
-                map.keys.insert(at, key);
-                at
+        let index = match search(&map.keys, &key) {
+            Ok(index) => index,
+            Err(index) => {
+                map.values.insert(index, make());
+                map.keys.insert(index, key);
+                index
             }
         };
-        &mut map.values[at]
+        &mut map.values[index]
     }
 
     pub fn or_insert(self, value: V) -> &'a mut V {
@@ -179,13 +180,16 @@ impl<'a, K: Ord, V> Entry<'a, K, V> {
 
 /// An iterator over keys and their values. `Zip` would do the same with several times the code.
 #[derive(Clone)]
-pub(crate) struct Pairs<Keys, Values>(Keys, Values);
+pub(crate) struct Pairs<Keys, Values> {
+    keys: Keys,
+    values: Values,
+}
 
 impl<Keys: Iterator, Values: Iterator> Iterator for Pairs<Keys, Values> {
     type Item = (Keys::Item, Values::Item);
 
     fn next(&mut self) -> Option<Self::Item> {
-        if let (Some(key), Some(value)) = (self.0.next(), self.1.next()) {
+        if let (Some(key), Some(value)) = (self.keys.next(), self.values.next()) {
             return Some((key, value));
         }
         None
@@ -197,7 +201,7 @@ impl<K, V> IntoIterator for SmallMap<K, V> {
     type IntoIter = Pairs<vec::IntoIter<K>, vec::IntoIter<V>>;
 
     fn into_iter(self) -> Self::IntoIter {
-        Pairs(self.keys.into_iter(), self.values.into_iter())
+        Pairs { keys: self.keys.into_iter(), values: self.values.into_iter() }
     }
 }
 

@@ -7,7 +7,8 @@ use imbl::OrdMap;
 use super::Table;
 
 /// Maximum number of entries in the `recent` hash table, which is copied in full on every clone.
-/// Older entries move to a persistent map that clones share.
+/// Older entries move to a persistent map that clones share. This many entries fit in a table of
+/// 2,048 buckets, which grows when it is 7/8 full.
 const RECENT_MAX: usize = 1_792;
 
 /// An insert-only map that is cheap to clone, because clones share all but the recently updated
@@ -36,6 +37,8 @@ impl<K: Copy + Ord + Hash, V: Clone> SnapshotMap<K, V> {
         if self.recent.len() >= RECENT_MAX {
             self.shared.extend(self.recent.drain());
         }
+        // The caller may modify the value, so copy a shared entry into `recent`, where it hides the
+        // shared one.
         self.recent.get_or_insert_with(key, || self.shared.get(&key).cloned().unwrap_or_else(make))
     }
 }
