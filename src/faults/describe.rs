@@ -1,5 +1,9 @@
 //! One-line descriptions of faults for logs, charts and reports, and accessors for their class and
 //! targets.
+//!
+//! The description is the `Display` form of a `FaultSpec`, such as `crash n2 for 2s, disk wiped`. A
+//! *class* is a family of faults, such as omission, and a *variant* is one kind within it, such as
+//! send omission.
 
 use std::fmt;
 
@@ -15,11 +19,18 @@ use crate::sim::{Content, CorruptionSite, CrashDurability, LieKind, Span, Trigge
 /// Returns the class that a fault belongs to.
 pub fn class(spec: &FaultSpec) -> &'static Class {
     let name = variant(spec).name;
-    let mut classes = FAULTS.into_iter().chain([&software_bug::SOFTWARE_BUG]);
-    let owner = classes.find(|class| class.variants.iter().any(|variant| variant.name == name));
-    let for_services = || service_variants::FOR_SERVICES.iter().find(|it| it.1.name == name);
-    let owner = owner.or_else(|| for_services().map(|it| it.0));
-    owner.expect("every variant is listed by its class, as a test demands")
+    // Search the classes, including software bugs, which `FAULTS` omits. The variants that apply
+    // only to services are in a separate table.
+    for class in FAULTS.into_iter().chain([&software_bug::SOFTWARE_BUG]) {
+        if class.variants.iter().any(|variant| variant.name == name) {
+            return class;
+        }
+    }
+    let (class, _) = service_variants::FOR_SERVICES
+        .iter()
+        .find(|(_, variant)| variant.name == name)
+        .expect("every variant is listed by its class, as a test demands");
+    class
 }
 
 /// Returns the catalogue variant of a fault.
@@ -85,11 +96,25 @@ pub fn label(spec: &FaultSpec) -> String {
     spec.to_string()
 }
 
-/// Expands to references to a fault's main target and its second target, such as the sender and the
-/// receiver on a link. Either may be `None`.
+/// A fault's main target and its second target, such as the sender and the receiver on a link.
+struct Targets<'a> {
+    main: Option<&'a Target>,
+    second: Option<&'a Target>,
+}
+
+/// Like `Targets`, with mutable references.
+struct TargetsMut<'a> {
+    main: Option<&'a mut Target>,
+    second: Option<&'a mut Target>,
+}
+
+/// Expands to a fault's targets as a `$targets`, which is `Targets` or `TargetsMut`.
+///
+/// This is a macro so that shared and mutable references use one table. `$borrow` is `as_ref` or
+/// `as_mut`, and `$recurse` is the method that calls the macro.
 macro_rules! targets {
-    ($spec:expr, $borrow:ident, $recurse:ident) => {
-        match $spec {
+    ($spec:expr, $targets:ident, $borrow:ident, $recurse:ident) => {{
+        let (main, second) = match $spec {
             FaultSpec::CrashStop { node }
             | FaultSpec::CrashRecovery { node, .. }
             | FaultSpec::Kill { node, .. }
@@ -124,9 +149,10 @@ macro_rules! targets {
             FaultSpec::Partition { isolate, .. } => (Some(isolate), None),
             FaultSpec::Correlated { of, .. } => (of.$borrow(), None),
             FaultSpec::Surge { .. } | FaultSpec::Burst { .. } => (None, None),
-            FaultSpec::After { fault, .. } => fault.$recurse(),
-        }
-    };
+            FaultSpec::After { fault, .. } => return fault.$recurse(),
+        };
+        $targets { main, second }
+    }};
 }
 
 impl FaultSpec {
@@ -141,28 +167,28 @@ impl FaultSpec {
     /// Returns the nodes that the fault targets (for a link fault, the sending end), or `None` if
     /// it targets no node.
     pub fn target(&self) -> Option<&Target> {
-        self.targets().0
+        self.targets().main
     }
 
-    /// Maps each target of the fault through the callback `name`. A target for which `name` returns
-    /// `None` is left unchanged.
+    /// Maps each target of the fault through `resolve`. A target for which it returns `None` is
+    /// left unchanged.
     #[must_use]
-    pub fn aimed(mut self, name: impl Fn(&Target) -> Option<Target>) -> FaultSpec {
-        let (one, other) = self.targets_mut();
-        for target in one.into_iter().chain(other) {
-            if let Some(named) = name(target) {
-                *target = named;
+    pub fn aimed(mut self, resolve: impl Fn(&Target) -> Option<Target>) -> FaultSpec {
+        let TargetsMut { main, second } = self.targets_mut();
+        for target in [main, second].into_iter().flatten() {
+            if let Some(resolved) = resolve(target) {
+                *target = resolved;
             }
         }
         self
     }
 
-    fn targets_mut(&mut self) -> (Option<&mut Target>, Option<&mut Target>) {
-        targets!(self, as_mut, targets_mut)
+    fn targets_mut(&mut self) -> TargetsMut<'_> {
+        targets!(self, TargetsMut, as_mut, targets_mut)
     }
 
-    fn targets(&self) -> (Option<&Target>, Option<&Target>) {
-        targets!(self, as_ref, targets)
+    fn targets(&self) -> Targets<'_> {
+        targets!(self, Targets, as_ref, targets)
     }
 
     /// Returns whether the fault selects its nodes by role (such as the leader or its followers),
@@ -176,24 +202,92 @@ impl FaultSpec {
     /// Returns whether the predicate holds for any target of the fault, including the receiver of a
     /// faulty link and the peers that a Byzantine node deceives.
     pub fn aims(&self, predicate: impl Fn(&Target) -> bool) -> bool {
-        let (one, other) = self.targets();
-        one.into_iter().chain(other).any(predicate)
+        let Targets { main, second } = self.targets();
+        [main, second].into_iter().flatten().any(predicate)
     }
+}
 
-    /// Returns three words for a fault's description, which agree in number with its target: `["s",
-    /// "its", "clock"]` for one node and `["", "their", "clocks"]` for several. The first is a verb
-    /// ending.
-    fn inflections(&self) -> [&'static str; 3] {
-        match self.target() {
-            Some(Target::Nodes(group)) if group.len() > 1 => ["", "their", "clocks"],
-            Some(Target::Chosen(choice)) if choice.is_many() => ["", "their", "clocks"],
-            _ => ["s", "its", "clock"],
+impl fmt::Display for FaultSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Inflections { s, its, clock } = Inflections::of(self);
+        match self {
+            // A fault from a script is described by its line of the script.
+            _ if let Some(sentence) = self.script_step() => sentence.fmt(f),
+            FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),
+            FaultSpec::CrashRecovery { node, down: Span::ZERO, .. } => {
+                write!(f, "wipe the disk of {node}")
+            }
+            FaultSpec::CrashRecovery { node, disk, down } => {
+                write!(f, "crash {node} for {down}, {}", durability_text(*disk))
+            }
+            FaultSpec::Kill { node, down: None } => write!(f, "kill {node}"),
+            FaultSpec::Kill { node, down: Some(down) } => write!(f, "kill {node} for {down}"),
+            FaultSpec::ForgetfulDisk { node, disk } => {
+                write!(f, "lost fsync on {node}: {} at {its} next crash", durability_text(*disk))
+            }
+            FaultSpec::SendOmission { node, rate } => {
+                write!(f, "{node} drop{s} {rate} of outgoing messages")
+            }
+            FaultSpec::ReceiveOmission { node, rate } => {
+                write!(f, "{node} drop{s} {rate} of incoming messages")
+            }
+            FaultSpec::ChannelOmission { from, to, rate } => {
+                write!(f, "link from {from} to {to} drops {rate} of messages")
+            }
+            FaultSpec::Slow { node, by } => write!(f, "slow down {node} by {by} per event"),
+            FaultSpec::Pause { node, lasts: Some(span) } => write!(f, "pause {node} for {span}"),
+            FaultSpec::Pause { node, lasts: None } => write!(f, "pause {node}"),
+            FaultSpec::ClockStep { node, by } => write!(f, "{clock} of {node} jump{s} {by}"),
+            FaultSpec::ClockDrift { node, ppm } => {
+                write!(f, "{clock} of {node} run{s} {}", drift(*ppm))
+            }
+            FaultSpec::SlowLink { from, to, by, jitter } => {
+                fmt_slow_link(f, from, to, *by, *jitter)
+            }
+            FaultSpec::SlowDisk { .. }
+            | FaultSpec::FrozenDisk { .. }
+            | FaultSpec::FullDisk { .. } => self.fmt_disk_fault(f),
+            FaultSpec::EarlyAnswer { node } => write!(f, "{node} acknowledge{s} before fsync"),
+            FaultSpec::Gray { .. }
+            | FaultSpec::GrayContent { .. }
+            | FaultSpec::GrayLink { .. }
+            | FaultSpec::Errors { .. }
+            | FaultSpec::Leak { .. } => self.fmt_gray_fault(f),
+            FaultSpec::Equivocate { nodes, .. }
+            | FaultSpec::Lie { nodes, .. }
+            | FaultSpec::Withhold { nodes, .. }
+            | FaultSpec::Replay { nodes, .. } => {
+                write!(f, "{nodes} {}", self.byzantine_behaviour())
+            }
+            FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. } => self.fmt_corruption(f),
+            FaultSpec::Correlated { domain, name, of, effect, .. } => {
+                f.write_str(&correlated::label(*domain, name.as_deref(), of.as_ref(), *effect))
+            }
+            FaultSpec::Config { change, nodes, every, guarded } => {
+                f.write_str(&configuration::label(*change, nodes, *every, *guarded))
+            }
+            FaultSpec::OwnSetting { nodes, switch, on } => {
+                f.write_str(&configuration::own_setting_label(nodes, switch.as_deref(), *on))
+            }
+            FaultSpec::SoftwareBug { nodes } => write!(f, "software bug in {nodes}"),
+            FaultSpec::Surge { factor: n } => write!(f, "clients send {n} times as many requests"),
+            FaultSpec::Burst { calls: 1 } => f.write_str("burst of 1 request"),
+            FaultSpec::Burst { calls } => write!(f, "burst of {calls} requests"),
+            FaultSpec::Partition { kind, isolate } => {
+                write!(f, "partition {isolate} from the rest{}", partition_suffix(*kind))
+            }
+            FaultSpec::After { event, times, fault, .. } => {
+                write!(f, "{fault}, after the {} {}", ordinal(*times), trigger_name(*event))
+            }
         }
     }
+}
 
+// Parts of the `Display` implementation. Each is called only for its own kinds of fault.
+impl FaultSpec {
     /// Returns the verb phrase that describes a Byzantine fault, such as `sends nothing to n2`.
     fn byzantine_behaviour(&self) -> String {
-        let [s, ..] = self.inflections();
+        let Inflections { s, .. } = Inflections::of(self);
         match self {
             FaultSpec::Equivocate { second, .. } => {
                 format!("send{s} conflicting messages to {}", peers_text(second.as_ref()))
@@ -204,7 +298,10 @@ impl FaultSpec {
                     LieKind::Value => format!("send{s} fabricated values"),
                     LieKind::Denial => format!("misreport{s} past actions"),
                 };
-                if to.is_none() && *says != LieKind::Contrary {
+                // Without `to`, inverted replies go to half of the peers, and other lies go to all.
+                // Name the peers unless it is all of them.
+                let deceives_all_peers = to.is_none() && *says != LieKind::Contrary;
+                if deceives_all_peers {
                     return action;
                 }
                 format!("{action} to {}", peers_text(to.as_ref()))
@@ -245,9 +342,9 @@ impl FaultSpec {
         }
     }
 
-    /// Writes the one-line description of a gray fault. `s` is the verb ending and `its` is the
-    /// pronoun: `["s", "its"]` for one target node, or `["", "their"]` for several.
-    fn fmt_gray_fault(&self, f: &mut fmt::Formatter<'_>, [s, its]: [&str; 2]) -> fmt::Result {
+    /// Writes the one-line description of a gray fault.
+    fn fmt_gray_fault(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Inflections { s, its, .. } = Inflections::of(self);
         match self {
             FaultSpec::Gray { node, rate, delay: None } => {
                 write!(f, "{node} drop{s} {rate} of {its} client requests")
@@ -265,92 +362,41 @@ impl FaultSpec {
                 write!(f, "links between clients and {node} drop {rate} of messages")
             }
             FaultSpec::GrayContent { node, keys, content } => {
-                let how = if *content == Content::Stale { "stale" } else { "corrupt" };
-                write!(f, "{node} serve{s} {how} reads for {keys} of keys")
+                let kind = if *content == Content::Stale { "stale" } else { "corrupt" };
+                write!(f, "{node} serve{s} {kind} reads for {keys} of keys")
             }
             _ => Ok(()),
         }
     }
 }
 
-impl fmt::Display for FaultSpec {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [s, its, clock] = self.inflections();
-        match self {
-            _ if let Some(sentence) = self.sentence() => sentence.fmt(f),
-            FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),
-            FaultSpec::CrashRecovery { node, down: Span::ZERO, .. } => {
-                write!(f, "wipe the disk of {node}")
-            }
-            FaultSpec::CrashRecovery { node, disk, down } => {
-                write!(f, "crash {node} for {down}, {}", durability_text(*disk))
-            }
-            FaultSpec::Kill { node, down: None } => write!(f, "kill {node}"),
-            FaultSpec::Kill { node, down: Some(down) } => write!(f, "kill {node} for {down}"),
-            FaultSpec::ForgetfulDisk { node, disk } => {
-                write!(f, "lost fsync on {node}: {} at {its} next crash", durability_text(*disk))
-            }
-            FaultSpec::SendOmission { node, rate } => {
-                write!(f, "{node} drop{s} {rate} of outgoing messages")
-            }
-            FaultSpec::ReceiveOmission { node, rate } => {
-                write!(f, "{node} drop{s} {rate} of incoming messages")
-            }
-            FaultSpec::ChannelOmission { from, to, rate } => {
-                write!(f, "link from {from} to {to} drops {rate} of messages")
-            }
-            FaultSpec::Slow { node, by } => write!(f, "slow down {node} by {by} per event"),
-            FaultSpec::Pause { node, lasts: Some(span) } => write!(f, "pause {node} for {span}"),
-            FaultSpec::Pause { node, lasts: None } => write!(f, "pause {node}"),
-            FaultSpec::ClockStep { node, by } => write!(f, "{clock} of {node} jump{s} {by}"),
-            FaultSpec::ClockDrift { node, ppm } => {
-                write!(f, "{clock} of {node} run{s} {}", drift(*ppm))
-            }
-            FaultSpec::SlowLink { from, to, by, jitter } => {
-                fmt_slow_link(f, (from, to), *by, *jitter)
-            }
-            FaultSpec::SlowDisk { .. }
-            | FaultSpec::FrozenDisk { .. }
-            | FaultSpec::FullDisk { .. } => self.fmt_disk_fault(f),
-            FaultSpec::EarlyAnswer { node } => write!(f, "{node} acknowledge{s} before fsync"),
-            FaultSpec::Gray { .. }
-            | FaultSpec::GrayContent { .. }
-            | FaultSpec::GrayLink { .. }
-            | FaultSpec::Errors { .. }
-            | FaultSpec::Leak { .. } => self.fmt_gray_fault(f, [s, its]),
-            FaultSpec::Equivocate { nodes, .. }
-            | FaultSpec::Lie { nodes, .. }
-            | FaultSpec::Withhold { nodes, .. }
-            | FaultSpec::Replay { nodes, .. } => {
-                write!(f, "{nodes} {}", self.byzantine_behaviour())
-            }
-            FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. } => self.fmt_corruption(f),
-            FaultSpec::Correlated { domain, name, of, effect, .. } => {
-                f.write_str(&correlated::label(*domain, (name.as_deref(), of.as_ref()), *effect))
-            }
-            FaultSpec::Config { change, nodes, every, guarded } => {
-                f.write_str(&configuration::label(*change, nodes, *every, *guarded))
-            }
-            FaultSpec::OwnSetting { nodes, switch, on } => {
-                f.write_str(&configuration::own_setting_label(nodes, switch.as_deref(), *on))
-            }
-            FaultSpec::SoftwareBug { nodes } => write!(f, "software bug in {nodes}"),
-            FaultSpec::Surge { factor: n } => write!(f, "clients send {n} times as many requests"),
-            FaultSpec::Burst { calls: 1 } => f.write_str("burst of 1 request"),
-            FaultSpec::Burst { calls } => write!(f, "burst of {calls} requests"),
-            FaultSpec::Partition { kind, isolate } => {
-                write!(f, "partition {isolate} from the rest{}", partition_suffix(*kind))
-            }
-            FaultSpec::After { event, times, fault, .. } => {
-                write!(f, "{fault}, after the {} {}", ordinal(*times), trigger_name(*event))
-            }
+/// The parts of a description that agree in number with the fault's target.
+struct Inflections {
+    /// The verb ending, as in `n1 drops` and `n1 n2 drop`.
+    s: &'static str,
+    its: &'static str,
+    clock: &'static str,
+}
+
+impl Inflections {
+    fn of(fault: &FaultSpec) -> Inflections {
+        let is_plural = match fault.target() {
+            Some(Target::Nodes(group)) => group.len() > 1,
+            Some(Target::Chosen(choice)) => choice.is_many(),
+            _ => false,
+        };
+        if is_plural {
+            Inflections { s: "", its: "their", clock: "clocks" }
+        } else {
+            Inflections { s: "s", its: "its", clock: "clock" }
         }
     }
 }
 
 fn fmt_slow_link(
     f: &mut fmt::Formatter<'_>,
-    (from, to): (&Target, &Target),
+    from: &Target,
+    to: &Target,
     by: Span,
     jitter: Span,
 ) -> fmt::Result {
@@ -360,14 +406,17 @@ fn fmt_slow_link(
 
 /// Formats a clock drift: `20% slow`.
 fn drift(ppm: i32) -> String {
-    let percent = f64::from(ppm.unsigned_abs()) / 10_000.0;
+    const PPM_PER_PERCENT: f64 = 10_000.0;
+    let percent = f64::from(ppm.unsigned_abs()) / PPM_PER_PERCENT;
     format!("{percent}% {}", if ppm < 0 { "slow" } else { "fast" })
 }
 
 /// Formats which occurrence of its trigger event a deferred fault waits for: `next`, `2nd`, `11th`.
 fn ordinal(times: u32) -> String {
+    if times == 1 {
+        return "next".to_owned();
+    }
     let suffix = match (times % 100, times % 10) {
-        _ if times == 1 => return "next".to_owned(),
         (11..=13, _) => "th",
         (_, 1) => "st",
         (_, 2) => "nd",
@@ -390,8 +439,9 @@ fn trigger_name(event: TriggerEvent) -> &'static str {
     }
 }
 
-fn peers_text(some: Option<&Target>) -> String {
-    some.map_or_else(|| "half of the other nodes".to_owned(), ToString::to_string)
+/// Names the peers that a Byzantine node deceives, or the default if the fault lists none.
+fn peers_text(peers: Option<&Target>) -> String {
+    peers.map_or_else(|| "half of the other nodes".to_owned(), ToString::to_string)
 }
 
 fn durability_text(disk: CrashDurability) -> &'static str {

@@ -10,13 +10,17 @@ use super::taxonomy_types::{Class, Variant};
 pub(crate) const CATALOGUE_CAPTION: &str =
     "The nine failure classes, plus silent corruption and configuration faults.";
 
-/// Lists the indices of `FAULTS` in the order of a table: the nine failure classes, and then the two
-/// entries that share a key with one of them.
+/// Lists the indices of `FAULTS` in the order of a table: the nine failure classes, and then silent
+/// corruption and configuration faults. Those two are recognised by sharing their keyboard shortcut
+/// (`digit`) with an earlier class.
 pub(crate) fn table_order() -> Vec<usize> {
-    let shares_key =
-        |index: &usize| FAULTS[..*index].iter().any(|it| it.digit == FAULTS[*index].digit);
-    let (others, nine): (Vec<usize>, Vec<usize>) = (0..FAULTS.len()).partition(shares_key);
-    [nine, others].concat()
+    let (extra_entries, classes): (Vec<usize>, Vec<usize>) =
+        (0..FAULTS.len()).partition(|index| shares_shortcut_with_earlier_class(*index));
+    [classes, extra_entries].concat()
+}
+
+fn shares_shortcut_with_earlier_class(index: usize) -> bool {
+    FAULTS[..index].iter().any(|earlier| earlier.digit == FAULTS[index].digit)
 }
 
 impl Class {

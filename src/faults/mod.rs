@@ -5,7 +5,8 @@
 //! Non-goals: applying faults and checking correctness. A plan is only data, which `sim` executes,
 //! and the oracles check the outcome.
 //!
-//! `FaultSpec` and `FAULTS` are released and cannot grow. CONTRIBUTING.md says how to add a variant.
+//! `FaultSpec` and `FAULTS` are part of the released API, so adding to either would break users'
+//! code. CONTRIBUTING.md says how to add a new kind of fault without changing them.
 
 pub mod classes;
 pub mod describe;

@@ -3,11 +3,13 @@
 //! Every fault heals before the schedule ends, so that liveness can be checked afterwards. By
 //! default, crashes, omissions, timing faults and partitions are injected at any time, may overlap,
 //! and may exceed what the cluster tolerates. Disks are wiped only on request.
+//!
+//! The number and order of the random draws decide what each seed produces, so changing either
+//! changes the schedules of stored seeds.
 
 use super::spec::{Change, Cut, Effect, FaultSpec, Shift, Target};
 #[doc(hidden)]
 pub use crate::compat::types::faults_random_schedule::*;
-use crate::sim::collections::Sort;
 use crate::sim::rng::{Identity, KeyedRng, Purpose, mix};
 use crate::sim::{Address, CorruptionSite, CrashDurability, Domain, LieKind, Rate, Span};
 
@@ -47,8 +49,8 @@ pub struct FaultMix {
 /// Generates a random fault schedule. The same seed and parameters give the same schedule.
 pub fn storm(seed: u64, fault_mix: &FaultMix) -> Vec<ScheduledFault> {
     let mut scheduled: Vec<ScheduledFault> =
-        (0..fault_mix.strikes).map(|k| scheduled_fault(seed, k, fault_mix)).collect();
-    scheduled.order_by_key(|strike| (strike.at, strike.until));
+        (0..fault_mix.strikes).map(|index| scheduled_fault(seed, index, fault_mix)).collect();
+    scheduled.sort_by_key(|fault| (fault.at, fault.until));
     scheduled
 }
 
@@ -67,7 +69,20 @@ pub const STORMY: [&str; 11] = [
     "configuration",
 ];
 
+/// The largest random clock jump, in either direction: 2 s.
+const CLOCK_JUMP_MICROS_MAX: u64 = 2_000_000;
+/// The largest random clock drift, fast or slow: 20%.
+const DRIFT_PPM_MAX: u64 = 200_000;
+/// A slow disk's delay per write, as a multiple of a slow node's delay per event.
+const DISK_DELAY_FACTOR: u64 = 20;
+
+/// Mixed into the seed of a run to derive the seed of its fault schedule.
+const SEED_SALT: u64 = 0x5708;
+
 /// The random number generator that picks the time, kind and target of one scheduled fault.
+///
+/// `KeyedRng` computes each number from a key. Here, the key is the fault's index (`identity`) and
+/// the number of `draws` so far, so one fault's draws do not affect another's.
 struct FaultRng {
     rng: KeyedRng,
     identity: Identity,
@@ -76,12 +91,37 @@ struct FaultRng {
 }
 
 impl FaultRng {
+    /// Creates the generator for the fault at `index` of a schedule.
+    fn new(seed: u64, index: u32, has_leader: bool) -> FaultRng {
+        FaultRng {
+            rng: KeyedRng::new(mix(seed ^ SEED_SALT)),
+            identity: Identity(mix(u64::from(index))),
+            draws: 0,
+            has_leader,
+        }
+    }
+
     /// Returns a random number in `low..=high`.
     fn next_in(&mut self, low: u64, high: u64) -> u64 {
         self.draws += 1;
         self.rng.number(self.identity.child(self.draws), Purpose::Own, &(low..=high))
     }
 
+    /// Returns a random number in `-limit..=limit`.
+    fn signed_up_to(&mut self, limit: u64) -> i64 {
+        self.next_in(0, 2 * limit) as i64 - limit as i64
+    }
+
+    fn flip_coin(&mut self) -> bool {
+        self.next_in(0, 1) == 0
+    }
+
+    /// Returns a whole number of milliseconds in `low..=high`.
+    fn millis_in(&mut self, low: u64, high: u64) -> Span {
+        Span::millis(self.next_in(low, high))
+    }
+
+    /// Picks a node. If the protocol has a leader, one pick in four is "the leader".
     fn node(&mut self, nodes: u16) -> Target {
         match self.next_in(0, 3) {
             0 if self.has_leader => Target::Leader,
@@ -89,50 +129,49 @@ impl FaultRng {
         }
     }
 
+    /// Picks one of 10%, 20%, and so on up to 100%.
     fn rate(&mut self) -> Rate {
         Rate::ppm(self.next_in(1, 10) as u32 * 100_000)
     }
 }
 
-fn scheduled_fault(seed: u64, k: u32, fault_mix: &FaultMix) -> ScheduledFault {
-    let identity = Identity(mix(u64::from(k)));
-    let mut rng = FaultRng {
-        rng: KeyedRng::new(mix(seed ^ 0x5708)),
-        identity,
-        draws: 0,
-        has_leader: fault_mix.led,
-    };
+/// Generates a fault that starts in the first three quarters of the schedule, and lasts for at most
+/// half of the schedule.
+fn scheduled_fault(seed: u64, index: u32, fault_mix: &FaultMix) -> ScheduledFault {
+    let mut rng = FaultRng::new(seed, index, fault_mix.led);
     let window = (fault_mix.until - fault_mix.from).0;
     let at = fault_mix.from + Span(rng.next_in(0, window * 3 / 4));
-    let longest = (fault_mix.until - at).0.max(2);
-    let lasts = Span(rng.next_in(1, longest.min(window / 2).max(1)));
-    ScheduledFault { at, until: at + lasts, fault: fault_of_class(&mut rng, lasts, fault_mix) }
+
+    // Times are in microseconds. The lower limits keep the range of durations from being empty.
+    let time_left = (fault_mix.until - at).0.max(2);
+    let longest = time_left.min(window / 2).max(1);
+    let lasts = Span(rng.next_in(1, longest));
+
+    let fault = fault_of_class(&mut rng, lasts, fault_mix);
+    ScheduledFault { at, until: at + lasts, fault }
 }
 
 /// Generates a random fault of the class named by `fault_mix.only`. If that is `None`, generates a
 /// crash, omission, timing fault or partition.
 fn fault_of_class(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
     match fault_mix.only.as_deref() {
-        Some("gray") => return gray_fault(rng, lasts, fault_mix.nodes),
-        Some("byzantine") => return byzantine_fault(rng, fault_mix),
-        Some("correlated") => return correlated_fault(rng, fault_mix.nodes),
-        Some("overload") => return overload_fault(rng),
-        Some("configuration") => return configuration_fault(rng, fault_mix.nodes),
+        None => benign_fault(rng, lasts, fault_mix),
+        Some("gray") => gray_fault(rng, lasts, fault_mix.nodes),
+        Some("byzantine") => byzantine_fault(rng, fault_mix),
+        Some("correlated") => correlated_fault(rng, fault_mix.nodes),
+        Some("overload") => overload_fault(rng),
+        Some("configuration") => configuration_fault(rng, fault_mix.nodes),
         Some("silent corruption") => {
-            return FaultSpec::FlipBit {
-                node: byzantine_node(rng, fault_mix),
-                place: CorruptionSite::Transit,
-                rate: rng.rate(),
-            };
+            let node = byzantine_node(rng, fault_mix);
+            FaultSpec::FlipBit { node, place: CorruptionSite::Transit, rate: rng.rate() }
         }
-        _ => {}
-    }
-    loop {
-        let drawn = random_fault(rng, lasts, fault_mix);
-        let class = super::class(&drawn).name;
-        if fault_mix.only.as_ref().is_none_or(|only| class == only) {
-            return drawn;
-        }
+        // The remaining classes share a generator, so draw until it produces the right one.
+        Some(class_name) => loop {
+            let fault = benign_fault(rng, lasts, fault_mix);
+            if super::class(&fault).name == class_name {
+                return fault;
+            }
+        },
     }
 }
 
@@ -145,7 +184,7 @@ fn correlated_fault(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
     let effect = match rng.next_in(0, 3) {
         0 => Effect::PowerLoss,
         1 => Effect::CutOff,
-        2 => Effect::Slow(Span::millis(rng.next_in(1, 30))),
+        2 => Effect::Slow(rng.millis_in(1, 30)),
         _ => Effect::Poison,
     };
     FaultSpec::Correlated { domain, name: None, of, effect, disk: None }
@@ -166,32 +205,37 @@ fn configuration_fault(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
         1 => Change::SlowTimers(rng.next_in(2, 20) as u32),
         _ => Change::BadVersion,
     };
-    let at = if rng.next_in(0, 1) == 0 { Target::All } else { rng.node(nodes) };
-    let every = (rng.next_in(0, 1) == 0).then(|| Span::millis(rng.next_in(100, 1_000)));
-    FaultSpec::Config { change, nodes: at, every, guarded: rng.next_in(0, 1) == 0 }
+    let target = if rng.flip_coin() { Target::All } else { rng.node(nodes) };
+    let every = if rng.flip_coin() { Some(rng.millis_in(100, 1_000)) } else { None };
+    let guarded = rng.flip_coin();
+    FaultSpec::Config { change, nodes: target, every, guarded }
 }
 
 /// Picks one of the nodes that may be Byzantine, or n1 if none is listed.
 fn byzantine_node(rng: &mut FaultRng, fault_mix: &FaultMix) -> Target {
-    let last = (fault_mix.liars.len() as u64).saturating_sub(1);
-    let drawn = fault_mix.liars.get(rng.next_in(0, last) as usize).copied();
-    Target::Node(drawn.unwrap_or(Address::Node(1)))
+    let candidates = &fault_mix.liars;
+    let last_index = candidates.len().saturating_sub(1);
+    let index = rng.next_in(0, last_index as u64) as usize;
+    Target::Node(candidates.get(index).copied().unwrap_or(Address::Node(1)))
 }
 
 fn byzantine_fault(rng: &mut FaultRng, fault_mix: &FaultMix) -> FaultSpec {
     let byzantine = byzantine_node(rng, fault_mix);
-    let some = (rng.next_in(0, 1) == 0).then(|| other_node(rng, &byzantine, fault_mix.nodes));
+    // Without a victim, each kind of fault deceives its default peers.
+    let victim =
+        if rng.flip_coin() { Some(other_node(rng, &byzantine, fault_mix.nodes)) } else { None };
     match rng.next_in(0, 5) {
-        0 => FaultSpec::Equivocate { nodes: byzantine, second: some },
-        1 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Contrary, to: some },
-        2 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Value, to: some },
-        3 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Denial, to: some },
-        4 => FaultSpec::Withhold { nodes: byzantine, from: some },
+        0 => FaultSpec::Equivocate { nodes: byzantine, second: victim },
+        1 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Contrary, to: victim },
+        2 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Value, to: victim },
+        3 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Denial, to: victim },
+        4 => FaultSpec::Withhold { nodes: byzantine, from: victim },
         _ => FaultSpec::Replay { nodes: byzantine, rate: rng.rate() },
     }
 }
 
-fn random_fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
+/// Generates a crash, omission, timing fault or partition.
+fn benign_fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
     let nodes = fault_mix.nodes;
     let node = rng.node(nodes);
     match rng.next_in(0, 11) {
@@ -202,39 +246,34 @@ fn random_fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultS
         }
         3 => FaultSpec::SendOmission { node, rate: rng.rate() },
         4 => FaultSpec::ReceiveOmission { node, rate: rng.rate() },
-        5 => FaultSpec::ChannelOmission {
-            to: other_node(rng, &node, nodes),
-            from: node,
-            rate: rng.rate(),
-        },
+        5 => {
+            let to = other_node(rng, &node, nodes);
+            FaultSpec::ChannelOmission { from: node, to, rate: rng.rate() }
+        }
         6 => slow_fault(rng, node),
         7 => FaultSpec::Pause { node, lasts: Some(lasts) },
-        8 => {
-            let micros = rng.next_in(0, 4_000_000) as i64 - 2_000_000;
-            FaultSpec::ClockStep { node, by: Shift { micros } }
-        }
-        9 => FaultSpec::ClockDrift { node, ppm: rng.next_in(0, 400_000) as i32 - 200_000 },
-        10 => {
-            let by = Span::millis(rng.next_in(1, 300));
-            FaultSpec::SlowLink {
-                to: other_node(rng, &node, nodes),
-                from: node,
-                by,
-                jitter: Span::ZERO,
-            }
-        }
-        _ => FaultSpec::Partition {
-            kind: partition_kind(rng),
-            isolate: isolated_side(rng, node, nodes),
+        8 => FaultSpec::ClockStep {
+            node,
+            by: Shift { micros: rng.signed_up_to(CLOCK_JUMP_MICROS_MAX) },
         },
+        9 => FaultSpec::ClockDrift { node, ppm: rng.signed_up_to(DRIFT_PPM_MAX) as i32 },
+        10 => {
+            let by = rng.millis_in(1, 300);
+            let to = other_node(rng, &node, nodes);
+            FaultSpec::SlowLink { from: node, to, by, jitter: Span::ZERO }
+        }
+        _ => {
+            let kind = partition_kind(rng);
+            FaultSpec::Partition { kind, isolate: isolated_side(rng, node, nodes) }
+        }
     }
 }
 
 /// Generates a fault that slows `node` down, or that makes its disk slow, stalled or full.
 fn slow_fault(rng: &mut FaultRng, node: Target) -> FaultSpec {
-    let by = Span::millis(rng.next_in(1, 30));
+    let by = rng.millis_in(1, 30);
     match rng.next_in(0, 5) {
-        0 => FaultSpec::SlowDisk { node, by: Span(by.0 * 20) },
+        0 => FaultSpec::SlowDisk { node, by: Span(by.0 * DISK_DELAY_FACTOR) },
         1 => FaultSpec::FrozenDisk { node },
         2 => FaultSpec::FullDisk { node },
         _ => FaultSpec::Slow { node, by },
@@ -245,11 +284,12 @@ fn slow_fault(rng: &mut FaultRng, node: Target) -> FaultSpec {
 /// `lasts` has elapsed. Healing the fault restarts that node.
 fn gray_fault(rng: &mut FaultRng, lasts: Span, nodes: u16) -> FaultSpec {
     let node = rng.node(nodes);
-    let delay = Span::millis(rng.next_in(10, 500));
+    let delay = rng.millis_in(10, 500);
     match rng.next_in(0, 3) {
         0 => FaultSpec::Gray { node, rate: rng.rate(), delay: None },
         1 => FaultSpec::Gray { node, rate: rng.rate(), delay: Some(delay) },
         2 => {
+            // No symptoms for a quarter of `lasts`, then symptoms for half of it, then the crash.
             let latent = Span((lasts.0 / 4).max(1));
             FaultSpec::Leak { node, latent, gray: Span((lasts.0 / 2).max(1)), delay }
         }
@@ -257,19 +297,21 @@ fn gray_fault(rng: &mut FaultRng, lasts: Span, nodes: u16) -> FaultSpec {
     }
 }
 
+/// Picks what a crash loses: the unsynced writes or, if `amnesia` allows it, the whole disk.
 fn random_durability(rng: &mut FaultRng, fault_mix: &FaultMix) -> CrashDurability {
-    if fault_mix.amnesia && rng.next_in(0, 1) == 0 {
-        CrashDurability::Wiped
-    } else {
-        CrashDurability::UnsyncedLost
+    if !fault_mix.amnesia {
+        return CrashDurability::UnsyncedLost;
     }
+    if rng.flip_coin() { CrashDurability::Wiped } else { CrashDurability::UnsyncedLost }
 }
 
 /// Picks a node other than `node`. Requires at least two nodes.
 fn other_node(rng: &mut FaultRng, node: &Target, nodes: u16) -> Target {
     let drawn = rng.next_in(1, u64::from(nodes)) as u16;
-    let taken = *node == Target::Node(Address::Node(drawn));
-    Target::Node(Address::Node(if taken { drawn % nodes + 1 } else { drawn }))
+    let is_same_node = *node == Target::Node(Address::Node(drawn));
+    // If the draw hits `node`, take the next node, wrapping from the last to n1.
+    let number = if is_same_node { drawn % nodes + 1 } else { drawn };
+    Target::Node(Address::Node(number))
 }
 
 fn partition_kind(rng: &mut FaultRng) -> Cut {
@@ -281,14 +323,19 @@ fn partition_kind(rng: &mut FaultRng) -> Cut {
     }
 }
 
-/// Picks the isolated side of a partition: `node`, or a group of random size.
+/// Picks the isolated side of a partition: `node`, or a random run of consecutive nodes, which may
+/// wrap from the last node to n1. With fewer than three nodes, a side can only be a single node.
 fn isolated_side(rng: &mut FaultRng, node: Target, nodes: u16) -> Target {
-    if nodes < 3 || rng.next_in(0, 1) == 0 {
+    if nodes < 3 {
+        return node;
+    }
+    let is_single_node = rng.flip_coin();
+    if is_single_node {
         return node;
     }
     let count = rng.next_in(1, u64::from(nodes) - 1) as u16;
     let first = rng.next_in(0, u64::from(nodes) - 1) as u16;
-    let group = (0..count).map(|k| Address::Node((first + k) % nodes + 1));
+    let group = (0..count).map(|offset| Address::Node((first + offset) % nodes + 1));
     Target::Nodes(group.collect())
 }
 

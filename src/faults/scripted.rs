@@ -1,75 +1,99 @@
-//! The faults that sentences inject. Each is a link fault of its class, whose far end is a directive.
+//! The faults that scripts and manual mode inject.
+//!
+//! A `Sentence` is one line of a script, such as `drop Accept n1 -> n3`. `FaultSpec` is a public
+//! enum, so adding a variant for such lines would break users' code. Instead, a link fault that
+//! drops and delays nothing carries the line, as the name of the link's receiving end (see
+//! `sim::script::directive`):
+//!
+//! ```text
+//! ChannelOmission { from: n1, to: Named(["script:drop Accept n1 -> n3"]), rate: 0 }
+//! ```
+//!
+//! A dropped message is carried by a `ChannelOmission`, so that it is classed as an omission. A
+//! held or duplicated message, or a timer that fires early, is carried by a `SlowLink`, a timing
+//! fault. A crash is an ordinary `CrashStop` and carries no line.
 
 use super::{FaultSpec, Target};
 use crate::sim::client::{ANSWER, CALL};
 use crate::sim::event_and_timer_text::timer_title;
-use crate::sim::script::{Fate, Sentence, directive};
-use crate::sim::{Rate, Span};
+use crate::sim::script::{Interception, Pattern, Sentence, directive};
+use crate::sim::{Address, Rate, Span};
 
 impl FaultSpec {
-    pub(crate) fn of_sentence(sentence: &Sentence) -> Option<FaultSpec> {
+    /// Returns the fault that a line of a script injects, if any.
+    pub(crate) fn from_script_step(sentence: &Sentence) -> Option<FaultSpec> {
         let from = match sentence {
             Sentence::Crash(node) | Sentence::CrashAfter { node, .. } => {
                 return Some(FaultSpec::CrashStop { node: Target::Node(*node) });
             }
             Sentence::Intercept(_, pattern) => pattern.from.map_or(Target::All, Target::Node),
-            Sentence::Fire { who, .. } => Target::Node(*who),
+            Sentence::Fire { owner: node, .. } => Target::Node(*node),
             _ => return None,
         };
-        let to = Target::Named(vec![directive::wrap(sentence)]);
+        let to = Target::Named(vec![directive::encode(sentence)]);
         Some(match sentence {
-            Sentence::Intercept(Fate::Drop, _) => {
+            Sentence::Intercept(Interception::Drop, _) => {
                 FaultSpec::ChannelOmission { from, to, rate: Rate::NEVER }
             }
             _ => FaultSpec::SlowLink { from, to, by: Span::ZERO, jitter: Span::ZERO },
         })
     }
 
-    pub(crate) fn sentence(&self) -> Option<Sentence> {
+    /// Returns the line of a script that this fault carries, if any.
+    pub(crate) fn script_step(&self) -> Option<Sentence> {
         let (FaultSpec::ChannelOmission { to, .. } | FaultSpec::SlowLink { to, .. }) = self else {
             return None;
         };
         let Target::Named(names) = to else { return None };
-        Sentence::parse(directive::unwrap(names.first()?)?)
+        Sentence::parse(directive::decode(names.first()?)?)
     }
 
     /// Returns the display name of the fault's variant.
     pub(crate) fn title(&self) -> &'static str {
-        match self.sentence() {
+        match self.script_step() {
             None => super::variant(self).title(),
-            Some(Sentence::Intercept(Fate::Drop, _)) => "lost message",
-            Some(Sentence::Intercept(Fate::Hold, _)) => "late message",
-            Some(Sentence::Intercept(Fate::Duplicate, _)) => "late duplicate",
+            Some(Sentence::Intercept(Interception::Drop, _)) => "lost message",
+            Some(Sentence::Intercept(Interception::Hold, _)) => "late message",
+            Some(Sentence::Intercept(Interception::Duplicate, _)) => "late duplicate",
             Some(_) => "early timeout",
         }
     }
 
-    /// Says what a sentence's fault did: `Accept from n1 to n3 was lost`.
+    /// Says what a scripted fault did: `Accept from n1 to n3 was lost`.
     pub(crate) fn scripted_effect(&self) -> Option<String> {
-        let (fate, pattern) = match self.sentence()? {
-            Sentence::Intercept(fate, pattern) => (fate, pattern),
-            Sentence::Fire { who, timer } => {
-                return Some(format!(
-                    "{who}'s {} expired early",
-                    timer.as_deref().map_or("timeout", timer_title)
-                ));
+        match self.script_step()? {
+            Sentence::Intercept(action, pattern) => Some(describe_interception(action, &pattern)),
+            Sentence::Fire { owner: node, timer } => {
+                let timer = timer.as_deref().map_or("timeout", timer_title);
+                Some(format!("{node}'s {timer} expired early"))
             }
-            _ => return None,
-        };
-        let name = match pattern.name.as_str() {
-            "*" if pattern.rank.is_some() => "a message",
-            "*" => "traffic",
-            name if [CALL.name, "request", "write", "read"].contains(&name) => "the request",
-            name if [ANSWER.name, "response", "ok", "value"].contains(&name) => "the response",
-            name => name,
-        };
-        let [from, to] = [("from", pattern.from), ("to", pattern.to)]
-            .map(|(word, end)| end.map(|it| format!(" {word} {it}")).unwrap_or_default());
-        let fate = match fate {
-            Fate::Drop => "lost",
-            Fate::Hold => "delayed",
-            Fate::Duplicate => "duplicated",
-        };
-        Some(format!("{name}{from}{to} was {fate}"))
+            _ => None,
+        }
     }
+}
+
+fn describe_interception(action: Interception, pattern: &Pattern) -> String {
+    // A pattern with a rank selects only its nth match. The name `*` matches any message.
+    let is_single_message = pattern.rank.is_some();
+    let message = match pattern.name.as_str() {
+        "*" if is_single_message => "a message",
+        "*" => "traffic",
+        // A script may use any of these names for a client's request, or for the response to it.
+        name if [CALL.name, "request", "write", "read"].contains(&name) => "the request",
+        name if [ANSWER.name, "response", "ok", "value"].contains(&name) => "the response",
+        name => name,
+    };
+    let from = describe_end("from", pattern.from);
+    let to = describe_end("to", pattern.to);
+    let outcome = match action {
+        Interception::Drop => "lost",
+        Interception::Hold => "delayed",
+        Interception::Duplicate => "duplicated",
+    };
+    format!("{message}{from}{to} was {outcome}")
+}
+
+/// Returns a phrase such as ` from n1`, or nothing if the pattern matches any address.
+fn describe_end(preposition: &str, address: Option<Address>) -> String {
+    address.map_or_else(String::new, |address| format!(" {preposition} {address}"))
 }

@@ -80,23 +80,22 @@ impl fmt::Display for Shift {
 impl FromStr for Shift {
     type Err = String;
     fn from_str(text: &str) -> Result<Shift, String> {
-        let wrong = || {
-            format!(
-                "`{text}` isn't a clock offset; expected a sign and a duration, such as \"-200ms\""
-            )
-        };
         let mut characters = text.trim().chars();
         let sign = characters.next();
         // `Span::parse` rejects anything above `Span::LONGEST`, so the offset fits in an `i64`.
-        let span = Span::parse(characters.as_str()).map_err(|_| wrong())?;
+        let span = Span::parse(characters.as_str()).map_err(|_| invalid_shift(text))?;
         match sign {
             Some('+') => Ok(Shift::forwards(span)),
             // Also accept an en dash or a Unicode minus sign, which text editors may substitute for
             // `-`.
             Some('-' | '\u{2013}' | '\u{2212}') => Ok(Shift::backwards(span)),
-            _ => Err(wrong()),
+            _ => Err(invalid_shift(text)),
         }
     }
+}
+
+fn invalid_shift(text: &str) -> String {
+    format!("`{text}` isn't a clock offset; expected a sign and a duration, such as \"-200ms\"")
 }
 
 impl Serialize for Shift {

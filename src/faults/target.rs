@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use crate::sim::script::directive;
@@ -55,17 +56,23 @@ impl TryFrom<SerializedTarget> for Target {
             SerializedTarget::LeaderAnd(others) => Target::Chosen(Choice::LeaderAnd(others)),
             SerializedTarget::Followers(count) => Target::Chosen(Choice::Followers(count)),
             SerializedTarget::Voters(count) => Target::Chosen(Choice::Voters(count)),
+            // A name that is not an address, such as `db`, is taken to be a service. One such name
+            // in a list makes the whole list `Named`.
             SerializedTarget::Node(name) => {
                 name.parse().map_or(Target::Named(vec![name]), Target::Node)
             }
             SerializedTarget::Nodes(names) => {
-                let addresses: Result<Vec<Address>, _> = names.iter().map(|n| n.parse()).collect();
+                let addresses: Result<Vec<Address>, _> =
+                    names.iter().map(|name| name.parse()).collect();
                 addresses.map_or(Target::Named(names), Target::Nodes)
             }
         };
         if let Target::Named(names) = &target {
-            let checked = names.iter().try_for_each(|name| directive::refuse(name));
-            checked.map_err(|why| format!("{why}; expected a node or a service"))?;
+            // Scripted faults use a reserved prefix in these names, which a file may not contain.
+            for name in names {
+                directive::check_not_reserved(name)
+                    .map_err(|reason| format!("{reason}; expected a node or a service"))?;
+            }
         }
         Ok(target)
     }
@@ -84,6 +91,7 @@ impl From<Target> for SerializedTarget {
             Target::Nodes(nodes) => {
                 SerializedTarget::Nodes(nodes.iter().map(ToString::to_string).collect())
             }
+            // Write a single name as `Node(..)`, and any other number as `Nodes([..])`.
             Target::Named(names) => match <[String; 1]>::try_from(names) {
                 Ok([name]) => SerializedTarget::Node(name),
                 Err(names) => SerializedTarget::Nodes(names),
@@ -100,10 +108,7 @@ impl fmt::Display for Target {
             Target::All => f.pad("every node"),
             Target::NextLeader => f.pad("the next leader"),
             Target::Node(node) => node.fmt(f),
-            Target::Nodes(nodes) => {
-                let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
-                f.pad(&names.join(" "))
-            }
+            Target::Nodes(nodes) => f.pad(&nodes.iter().join(" ")),
             Target::Named(names) => f.pad(&names.join(" ")),
             Target::Chosen(choice) => f.pad(&match choice {
                 Choice::LeaderAnd(1) => "the leader and one other node".to_owned(),

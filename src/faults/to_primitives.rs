@@ -1,13 +1,17 @@
 //! Translation of a fault specification into a plan of fault primitives. The same pure function
 //! serves scenario files and interactive injection.
+//!
+//! A *primitive* is one low-level effect that the simulator can apply, such as stopping a process
+//! or dropping the messages on a link. A partition, for example, becomes one for each direction.
 
 use super::classes::{
     byzantine, configuration, correlated, crash_recovery, crash_stop, gray, omission, overload,
-    partition, service_variants, silent_corruption, timing,
+    partition, service_variants, silent_corruption, software_bug, timing,
 };
 use super::spec::{FaultSpec, Target};
 use crate::sim::{
-    Address, CorruptionSite, Direction, DiskFault, NodeSelector, Plan, StartCondition, Trigger,
+    Address, CorruptionSite, Direction, DiskFault, FaultPrimitive, LinkImpairment, NodeSelector,
+    Plan, ProcessState, StartCondition, Trigger,
 };
 
 /// Translates a fault into a plan of the primitive operations that the simulator executes, for a
@@ -28,10 +32,12 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
         }
         FaultSpec::ChannelOmission { from, to, rate } => omission::plan_link_loss(from, to, *rate),
         FaultSpec::Slow { node, by } => timing::plan_slow_node(node, *by),
-        FaultSpec::Pause { node, lasts } => timing::pause(node, *lasts),
-        FaultSpec::ClockStep { node, by } => timing::plan_clock_fault(node, by.micros, 0),
-        FaultSpec::ClockDrift { node, ppm } => timing::plan_clock_fault(node, 0, *ppm),
-        FaultSpec::SlowLink { from, to, by, jitter } => timing::slow_link(from, to, *by, *jitter),
+        FaultSpec::Pause { node, lasts } => timing::plan_pause(node, *lasts),
+        FaultSpec::ClockStep { node, by } => timing::plan_clock_jump(node, *by),
+        FaultSpec::ClockDrift { node, ppm } => timing::plan_clock_drift(node, *ppm),
+        FaultSpec::SlowLink { from, to, by, jitter } => {
+            timing::plan_slow_link(from, to, *by, *jitter)
+        }
         FaultSpec::SlowDisk { node, by } => timing::plan_disk_fault(node, DiskFault::Slow(*by)),
         FaultSpec::FrozenDisk { node } => timing::plan_disk_fault(node, DiskFault::Hangs),
         FaultSpec::FullDisk { node } => timing::plan_disk_fault(node, DiskFault::Full),
@@ -53,36 +59,63 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
             silent_corruption::plan(node, CorruptionSite::Core, *rate)
         }
         FaultSpec::Correlated { domain, name, of, effect, disk } => {
-            correlated::plan(*domain, (name.as_deref(), of.as_ref()), *effect, *disk)
+            correlated::plan(*domain, name.as_deref(), of.as_ref(), *effect, *disk)
         }
-        FaultSpec::Config { change, nodes: at, every, guarded } => {
-            configuration::plan(*change, at, (*every, *guarded), nodes)
+        FaultSpec::Config { change, nodes: target, every, guarded } => {
+            configuration::plan(*change, target, *every, *guarded, nodes)
         }
         FaultSpec::OwnSetting { nodes, switch, on } => {
             configuration::own_setting_plan(nodes, switch.clone(), *on)
         }
-        FaultSpec::SoftwareBug { nodes } => super::classes::software_bug::plan(nodes),
+        FaultSpec::SoftwareBug { nodes } => software_bug::plan(nodes),
         FaultSpec::Surge { factor } => overload::surge(*factor),
         FaultSpec::Burst { calls } => overload::burst(*calls),
         FaultSpec::Partition { kind, isolate } => partition::plan(*kind, isolate, nodes),
         FaultSpec::After { event, times, lasts, fault } => {
-            let plan = plan(fault, nodes);
+            // Plan the inner fault, make it wait for the trigger, and let `lasts` override its
+            // duration.
+            let deferred = plan(fault, nodes);
             let after = Some(Trigger { occasion: *event, times: *times });
-            Plan { after, holds_for: lasts.or(plan.holds_for), ..plan }
+            Plan { after, holds_for: lasts.or(deferred.holds_for), ..deferred }
         }
     }
+}
+
+/// Plans a fault on `target` whose primitives all start together.
+pub(super) fn plan_on(target: &Target, primitives: Vec<FaultPrimitive>) -> Plan {
+    plan_at(start_condition(target), primitives)
+}
+
+/// Plans a fault whose primitives all wait for `start`.
+pub(super) fn plan_at(start: StartCondition, primitives: Vec<FaultPrimitive>) -> Plan {
+    let steps = primitives.into_iter().map(|primitive| (start, primitive)).collect();
+    Plan { steps, ..Plan::default() }
+}
+
+/// Plans a fault on one direction of a link. If either end is `Target::NextLeader`, the fault waits
+/// until a node becomes leader. Otherwise it starts immediately.
+pub(super) fn plan_on_link(from: &Target, to: &Target, impairment: LinkImpairment) -> Plan {
+    // `OnLeader` sorts after `NOW`, so `max` picks it if either end must wait.
+    let start = start_condition(from).max(start_condition(to));
+    let impair =
+        FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };
+    plan_at(start, vec![impair])
+}
+
+/// Returns the primitive that crashes the nodes of `target`.
+pub(super) fn crash(target: &Target) -> FaultPrimitive {
+    FaultPrimitive::Power { node: node_selector(target), to: ProcessState::Down }
+}
+
+/// Returns the primitive that drops every message in one direction.
+pub(super) fn drop_link(from: &NodeSelector, to: &NodeSelector) -> FaultPrimitive {
+    FaultPrimitive::Link { from: from.clone(), to: to.clone(), fate: LinkImpairment::CUT }
 }
 
 /// Returns when a fault on `target` starts. A fault on `Target::NextLeader` waits until a node
 /// becomes leader. Any other fault starts immediately.
 pub(super) fn start_condition(target: &Target) -> StartCondition {
     if *target == Target::NextLeader { StartCondition::OnLeader } else { StartCondition::NOW }
-}
-
-/// Returns when a fault on a link starts. If either end is `Target::NextLeader`, the fault waits
-/// until a node becomes leader. Otherwise it starts immediately.
-pub(super) fn link_start_condition(from: &Target, to: &Target) -> StartCondition {
-    start_condition(from).max(start_condition(to))
 }
 
 /// Returns the addresses that a target lists, or `None` if it must be resolved at run time.
@@ -103,7 +136,9 @@ pub(super) fn node_selector(target: &Target) -> NodeSelector {
     match target {
         Target::All => NodeSelector::Nodes,
         Target::Chosen(choice) => NodeSelector::Chosen(*choice),
-        _ => listed_addresses(target)
-            .map_or(NodeSelector::Leader, |nodes| NodeSelector::Only(nodes.to_vec())),
+        Target::Node(node) => NodeSelector::Only(vec![*node]),
+        Target::Nodes(nodes) => NodeSelector::Only(nodes.clone()),
+        // The caller must have resolved names to addresses. Any that remain select the leader.
+        Target::Leader | Target::NextLeader | Target::Named(_) => NodeSelector::Leader,
     }
 }

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::spec::{Change, Cut, Effect, FaultSpec, Target};
+use super::to_primitives::listed_addresses;
 #[doc(hidden)]
 pub use crate::compat::types::faults_validate::*;
 use crate::sim::model::clock::Clock;
@@ -29,6 +30,18 @@ pub struct InvalidFault {
     pub expected: String,
 }
 
+impl InvalidFault {
+    fn new(field: &'static str, message: &str, expected: &str) -> InvalidFault {
+        InvalidFault {
+            field,
+            member: None,
+            names_a_node: false,
+            message: message.to_owned(),
+            expected: expected.to_owned(),
+        }
+    }
+}
+
 /// Maximum delay per event on a slow node, or per message on a slow link. Anything slower is
 /// effectively down.
 pub const SLOWNESS_MAX: Span = Span::secs(60);
@@ -43,85 +56,275 @@ pub const TIMES_MAX: u32 = 1_000_000;
 /// Maximum number of requests in a burst.
 pub const BURST_MAX: u32 = 10_000;
 
+/// Maximum interval between two nodes in the rollout of a configuration change.
+const ROLLOUT_INTERVAL_MAX: Span = Span::secs(600);
+/// Maximum number of nodes that a target may select by role.
+const CHOSEN_NODES_MAX: u32 = 1_000;
+
 /// Validates a fault for a cluster of `nodes` nodes.
 ///
 /// # Errors
 /// Fails if a field is invalid. The error names the field and the accepted values.
 pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
+    check_targets(spec, nodes)?;
+    check_parameters(spec)?;
+    match spec {
+        FaultSpec::After { fault, .. } => check(fault, nodes),
+        _ => Ok(()),
+    }
+}
+
+/// Validates the fields that say which nodes a fault affects.
+fn check_targets(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
     match spec {
         FaultSpec::CrashStop { node }
+        | FaultSpec::CrashRecovery { node, .. }
+        | FaultSpec::Kill { node, .. }
+        | FaultSpec::Errors { node, .. }
+        | FaultSpec::ForgetfulDisk { node, .. }
+        | FaultSpec::SendOmission { node, .. }
+        | FaultSpec::ReceiveOmission { node, .. }
+        | FaultSpec::Slow { node, .. }
+        | FaultSpec::Pause { node, .. }
+        | FaultSpec::ClockStep { node, .. }
+        | FaultSpec::ClockDrift { node, .. }
         | FaultSpec::EarlyAnswer { node }
+        | FaultSpec::SlowDisk { node, .. }
         | FaultSpec::FrozenDisk { node }
-        | FaultSpec::Kill { node, down: None }
-        | FaultSpec::CrashRecovery { node, disk: CrashDurability::Wiped, down: Span::ZERO }
-        | FaultSpec::FullDisk { node } => check_target("node", node, nodes),
-        FaultSpec::CrashRecovery { node, down, .. }
-        | FaultSpec::Kill { node, down: Some(down) } => {
-            check_target("node", node, nodes)?;
-            check_duration("down", *down, Span::LONGEST)
+        | FaultSpec::FullDisk { node }
+        | FaultSpec::Gray { node, .. }
+        | FaultSpec::Leak { node, .. }
+        | FaultSpec::GrayLink { node, .. }
+        | FaultSpec::GrayContent { node, .. }
+        | FaultSpec::FlipBit { node, .. }
+        | FaultSpec::WrongCore { node, .. } => check_target("node", node, nodes),
+        FaultSpec::Replay { nodes: target, .. }
+        | FaultSpec::Config { nodes: target, .. }
+        | FaultSpec::OwnSetting { nodes: target, .. }
+        | FaultSpec::SoftwareBug { nodes: target } => check_target("nodes", target, nodes),
+        FaultSpec::Equivocate { nodes: byzantine, second } => {
+            check_target("nodes", byzantine, nodes)?;
+            check_optional_target("second", second.as_ref(), nodes)
         }
-        FaultSpec::ForgetfulDisk { node, disk } => {
-            check_target("node", node, nodes).and(check_loss(*disk))
+        FaultSpec::Lie { nodes: byzantine, to, .. } => {
+            check_target("nodes", byzantine, nodes)?;
+            check_optional_target("to", to.as_ref(), nodes)
         }
-        FaultSpec::SendOmission { node, rate }
-        | FaultSpec::ReceiveOmission { node, rate }
-        | FaultSpec::GrayLink { node, rate }
-        | FaultSpec::Errors { node, rate }
-        | FaultSpec::WrongCore { node, rate } => {
-            check_target("node", node, nodes).and(check_rate(*rate))
+        FaultSpec::Withhold { nodes: byzantine, from } => {
+            check_target("nodes", byzantine, nodes)?;
+            check_optional_target("from", from.as_ref(), nodes)
         }
-        FaultSpec::ChannelOmission { from, to, rate } => {
-            check_link(from, to, nodes).and(check_rate(*rate))
+        FaultSpec::ChannelOmission { from, to, .. } | FaultSpec::SlowLink { from, to, .. } => {
+            check_link(from, to, nodes)
         }
-        FaultSpec::SlowLink { .. }
-        | FaultSpec::Slow { .. }
-        | FaultSpec::SlowDisk { .. }
-        | FaultSpec::Pause { .. }
-        | FaultSpec::ClockStep { .. }
-        | FaultSpec::ClockDrift { .. } => check_timing(spec, nodes),
-        FaultSpec::Gray { node, rate, delay } => {
-            check_target("node", node, nodes)?;
-            check_rate(*rate)?;
-            delay.map_or(Ok(()), |delay| check_duration("delay", delay, SLOWNESS_MAX))
+        FaultSpec::Correlated { name, of, .. } => check_domain(name.as_deref(), of.as_ref(), nodes),
+        FaultSpec::Partition { kind, isolate } => check_partition(*kind, isolate, nodes),
+        FaultSpec::Surge { .. } | FaultSpec::Burst { .. } | FaultSpec::After { .. } => Ok(()),
+    }
+}
+
+/// Validates the other fields of a fault, such as rates and durations.
+fn check_parameters(spec: &FaultSpec) -> Result<(), InvalidFault> {
+    match spec {
+        FaultSpec::CrashStop { .. }
+        | FaultSpec::EarlyAnswer { .. }
+        | FaultSpec::FrozenDisk { .. }
+        | FaultSpec::FullDisk { .. }
+        | FaultSpec::Equivocate { .. }
+        | FaultSpec::Lie { .. }
+        | FaultSpec::Withhold { .. }
+        | FaultSpec::OwnSetting { .. }
+        | FaultSpec::SoftwareBug { .. }
+        | FaultSpec::Partition { .. } => Ok(()),
+        FaultSpec::SendOmission { rate, .. }
+        | FaultSpec::ReceiveOmission { rate, .. }
+        | FaultSpec::ChannelOmission { rate, .. }
+        | FaultSpec::GrayLink { rate, .. }
+        | FaultSpec::Errors { rate, .. }
+        | FaultSpec::Replay { rate, .. }
+        | FaultSpec::WrongCore { rate, .. } => check_rate("rate", *rate),
+        // Only wiping a disk needs no downtime.
+        FaultSpec::CrashRecovery { disk: CrashDurability::Wiped, down: Span::ZERO, .. } => Ok(()),
+        FaultSpec::CrashRecovery { down, .. } => check_duration("down", *down, Span::LONGEST),
+        FaultSpec::Kill { down, .. } => check_optional_duration("down", *down, Span::LONGEST),
+        FaultSpec::ForgetfulDisk { disk, .. } => check_lossy_disk(*disk),
+        FaultSpec::Slow { by, .. } | FaultSpec::SlowDisk { by, .. } => {
+            check_duration("by", *by, SLOWNESS_MAX)
         }
-        FaultSpec::GrayContent { node, keys, .. } => {
-            check_target("node", node, nodes)?;
-            check_rate(*keys).map_err(|wrong| InvalidFault { field: "keys", ..wrong })
+        FaultSpec::SlowLink { by, jitter, .. } => check_link_delay(*by, *jitter),
+        FaultSpec::Pause { lasts, .. } => check_optional_duration("lasts", *lasts, Span::LONGEST),
+        FaultSpec::ClockStep { by, .. } => {
+            require(by.micros != 0, "by", "a clock jump of 0 isn't a fault", "a non-zero duration")
         }
-        FaultSpec::Leak { node, latent, gray, delay } => {
-            check_target("node", node, nodes)?;
-            check_leak(*latent, *gray, *delay)
+        FaultSpec::ClockDrift { ppm, .. } => check_drift(*ppm),
+        FaultSpec::Gray { rate, delay, .. } => {
+            check_rate("rate", *rate)?;
+            check_optional_duration("delay", *delay, SLOWNESS_MAX)
         }
-        FaultSpec::Equivocate { nodes: at, second } => {
-            check_byzantine(at, "second", second.as_ref(), nodes)
+        FaultSpec::GrayContent { keys, .. } => check_rate("keys", *keys),
+        FaultSpec::Leak { latent, gray, delay, .. } => {
+            check_duration("latent", *latent, Span::LONGEST)?;
+            check_duration("gray", *gray, Span::LONGEST)?;
+            check_duration("delay", *delay, SLOWNESS_MAX)
         }
-        FaultSpec::Lie { nodes: at, to, .. } => check_byzantine(at, "to", to.as_ref(), nodes),
-        FaultSpec::Withhold { nodes: at, from } => {
-            check_byzantine(at, "from", from.as_ref(), nodes)
+        FaultSpec::FlipBit { place, rate, .. } => {
+            check_flip_site(*place)?;
+            check_rate("rate", *rate)
         }
-        FaultSpec::Replay { nodes: at, rate } => {
-            check_target("nodes", at, nodes).and(check_rate(*rate))
-        }
-        FaultSpec::FlipBit { node, place, rate } => {
-            check_target("node", node, nodes)?;
-            check_flip_site(*place).and(check_rate(*rate))
-        }
-        FaultSpec::Correlated { .. } | FaultSpec::Config { .. } => check_multi_node(spec, nodes),
-        FaultSpec::OwnSetting { nodes: at, .. } | FaultSpec::SoftwareBug { nodes: at } => {
-            check_target("nodes", at, nodes)
-        }
+        FaultSpec::Correlated { effect, disk, .. } => check_domain_effect(*effect, *disk),
+        FaultSpec::Config { change, every, .. } => check_rollout(*change, *every),
         FaultSpec::Surge { factor } => check_range("factor", *factor, 2, SURGE_MAX),
         FaultSpec::Burst { calls } => check_range("calls", *calls, 1, BURST_MAX),
-        FaultSpec::Partition { kind, isolate } => check_partition(*kind, isolate, nodes),
-        FaultSpec::After { times, lasts, fault, .. } => {
-            check_trigger((*times, *lasts), fault, nodes)
+        FaultSpec::After { times, lasts, fault, .. } => check_trigger(*times, *lasts, fault),
+    }
+}
+
+fn check_link(from: &Target, to: &Target, nodes: u16) -> Result<(), InvalidFault> {
+    check_link_end("from", from, nodes)?;
+    check_link_end("to", to, nodes)?;
+
+    // The same group at both ends is allowed, since it selects the links between its members.
+    let is_loopback = from == to && !matches!(to, Target::Nodes(_));
+    require(!is_loopback, "to", "a node has no link to itself", "a node other than the sender")?;
+
+    let are_both_leader = matches!(from, Target::Leader | Target::NextLeader)
+        && matches!(to, Target::Leader | Target::NextLeader);
+    let message = "both ends would be the same leader";
+    require(!are_both_leader, "to", message, "a node or a group of nodes")
+}
+
+fn check_domain(name: Option<&str>, of: Option<&Target>, nodes: u16) -> Result<(), InvalidFault> {
+    check_optional_target("of", of, nodes)?;
+    // Attach the error to a field that the file contains: `name` if both are set, and `domain` if
+    // neither is.
+    let field = if name.is_some() { "name" } else { "domain" };
+    let message = "a failure domain needs exactly one of `name` and `of`";
+    require(name.is_some() != of.is_some(), field, message, "`name` or `of`")
+}
+
+fn check_partition(kind: Cut, isolate: &Target, nodes: u16) -> Result<(), InvalidFault> {
+    check_target("isolate", isolate, nodes)?;
+
+    // A target that is chosen by role at run time counts as one node here.
+    let isolated_count = match listed_addresses(isolate) {
+        Some(addresses) => addresses.len(),
+        None if *isolate == Target::All => usize::from(nodes),
+        None => 1,
+    };
+    if isolated_count >= usize::from(nodes) {
+        let message = "the other side of the partition is empty";
+        let expected = format!("fewer than all {nodes} nodes");
+        return Err(InvalidFault::new("isolate", message, &expected));
+    }
+
+    if kind != Cut::Partial {
+        return Ok(());
+    }
+    if let Target::Chosen(_) = isolate {
+        let message = "a partial partition cannot choose its bridge from a target that is resolved \
+                       at run time";
+        return Err(InvalidFault::new("kind", message, "`Complete`, or nodes by name"));
+    }
+    let message = "a partial partition needs a node on each side and a bridge";
+    require(nodes >= 3, "kind", message, "at least 3 nodes")
+}
+
+fn check_optional_target(
+    field: &'static str,
+    target: Option<&Target>,
+    nodes: u16,
+) -> Result<(), InvalidFault> {
+    target.map_or(Ok(()), |target| check_target(field, target, nodes))
+}
+
+fn check_target(field: &'static str, target: &Target, nodes: u16) -> Result<(), InvalidFault> {
+    check_addresses(field, target, |address| check_node(field, address, nodes))
+}
+
+/// Validates one end of a link, which may also be a client or a monitor.
+fn check_link_end(field: &'static str, target: &Target, nodes: u16) -> Result<(), InvalidFault> {
+    check_addresses(field, target, |address| {
+        if address.is_node() { check_node(field, address, nodes) } else { Ok(()) }
+    })
+}
+
+/// Calls `check_address` on each address that `target` lists, and also rejects empty groups and
+/// duplicates.
+fn check_addresses(
+    field: &'static str,
+    target: &Target,
+    check_address: impl Fn(Address) -> Result<(), InvalidFault>,
+) -> Result<(), InvalidFault> {
+    match target {
+        Target::Leader | Target::NextLeader | Target::All => Ok(()),
+        // This selects the leader alone. Any other count of 0 would select no node.
+        Target::Chosen(Choice::LeaderAnd(0)) => Ok(()),
+        Target::Chosen(
+            Choice::LeaderAnd(count) | Choice::Followers(count) | Choice::Voters(count),
+        ) => check_range(field, u32::from(*count), 1, CHOSEN_NODES_MAX),
+        Target::Named(names) => check_names(field, names),
+        Target::Node(address) => {
+            check_address(*address).map_err(|error| InvalidFault { names_a_node: true, ..error })
+        }
+        Target::Nodes(group) => {
+            require(!group.is_empty(), field, "the group is empty", "at least one node")?;
+            let mut seen = BTreeSet::new();
+            for (index, address) in group.iter().enumerate() {
+                let member = Some(index);
+                check_address(*address).map_err(|error| InvalidFault { member, ..error })?;
+                if !seen.insert(*address) {
+                    let message = format!("`{address}` is named twice");
+                    let error = InvalidFault::new(field, &message, "each node once");
+                    return Err(InvalidFault { member, ..error });
+                }
+            }
+            Ok(())
         }
     }
 }
 
-fn check_loss(disk: CrashDurability) -> Result<(), InvalidFault> {
+/// Rejects the first name that is not an address, such as that of a service which does not exist.
+fn check_names(field: &'static str, names: &[String]) -> Result<(), InvalidFault> {
+    let Some(index) = names.iter().position(|name| name.parse::<Address>().is_err()) else {
+        return Ok(());
+    };
+    Err(InvalidFault {
+        field,
+        member: (names.len() > 1).then_some(index),
+        names_a_node: names.len() == 1,
+        message: format!("`{}` isn't an address", names[index]),
+        expected: "a node such as \"n1\" or a client such as \"c1\"".to_owned(),
+    })
+}
+
+fn check_node(field: &'static str, address: Address, nodes: u16) -> Result<(), InvalidFault> {
+    let message = match address {
+        Address::Node(number) if (1..=nodes).contains(&number) => return Ok(()),
+        Address::Node(_) => format!("there is no node `{address}`"),
+        Address::Client(_) => format!("`{address}` is a client, not a node"),
+        Address::Monitor(_) => format!("`{address}` is a monitor, not a node"),
+    };
+    Err(InvalidFault::new(field, &message, &format!("a node from n1 to n{nodes}")))
+}
+
+fn check_lossy_disk(disk: CrashDurability) -> Result<(), InvalidFault> {
     let message = "a disk that loses nothing isn't a fault";
     require(disk != CrashDurability::Durable, "disk", message, "`UnsyncedLost` or `Wiped`")
+}
+
+fn check_link_delay(by: Span, jitter: Span) -> Result<(), InvalidFault> {
+    check_duration("by", by, SLOWNESS_MAX)?;
+    let message = format!("a jitter of `{jitter}` is out of range");
+    let expected = format!("at most {SLOWNESS_MAX}");
+    require(jitter <= SLOWNESS_MAX, "jitter", &message, &expected)
+}
+
+fn check_drift(ppm: i32) -> Result<(), InvalidFault> {
+    let low = Clock::DRIFT_PPM_MIN;
+    let high = Clock::DRIFT_PPM_MAX;
+    let message = format!("a drift of {ppm} ppm is out of range");
+    let expected = format!("a non-zero drift from {low} to {high} ppm");
+    require(ppm != 0 && (low..=high).contains(&ppm), "ppm", &message, &expected)
 }
 
 fn check_flip_site(site: CorruptionSite) -> Result<(), InvalidFault> {
@@ -129,228 +332,62 @@ fn check_flip_site(site: CorruptionSite) -> Result<(), InvalidFault> {
     require(site != CorruptionSite::Core, "place", message, "`WrongCore(node: …, rate: …)`")
 }
 
-fn check_trigger(
-    (times, lasts): (u32, Option<Span>),
-    fault: &FaultSpec,
-    nodes: u16,
-) -> Result<(), InvalidFault> {
+fn check_domain_effect(effect: Effect, disk: Option<CrashDurability>) -> Result<(), InvalidFault> {
+    if let Effect::Slow(by) = effect {
+        check_duration("effect", by, SLOWNESS_MAX)?;
+    }
+    let message = "`disk` applies only to a power loss";
+    require(disk.is_none() || effect == Effect::PowerLoss, "disk", message, "`effect: PowerLoss`")
+}
+
+fn check_rollout(change: Change, interval: Option<Span>) -> Result<(), InvalidFault> {
+    if let Change::SlowTimers(factor) = change {
+        check_range("change", factor, 2, TIMERS_MAX)?;
+    }
+    check_optional_duration("every", interval, ROLLOUT_INTERVAL_MAX)
+}
+
+fn check_trigger(times: u32, lasts: Option<Span>, fault: &FaultSpec) -> Result<(), InvalidFault> {
     check_range("times", times, 1, TIMES_MAX)?;
-    lasts.map_or(Ok(()), |lasts| check_duration("lasts", lasts, Span::LONGEST))?;
-    let alone = !matches!(fault, FaultSpec::After { .. });
-    let message = "`After` cannot be nested";
-    require(alone, "fault", message, "a fault other than `After`")?;
-    check(fault, nodes)
+    check_optional_duration("lasts", lasts, Span::LONGEST)?;
+    let is_nested = matches!(fault, FaultSpec::After { .. });
+    require(!is_nested, "fault", "`After` cannot be nested", "a fault other than `After`")
 }
 
-fn check_multi_node(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
-    match spec {
-        FaultSpec::Correlated { name, of, effect, disk, .. } => {
-            of.as_ref().map_or(Ok(()), |of| check_target("of", of, nodes))?;
-            let field = if name.is_some() { "name" } else { "domain" };
-            let message = "a failure domain needs exactly one of `name` and `of`";
-            require(name.is_some() != of.is_some(), field, message, "`name` or `of`")?;
-            if let Effect::Slow(by) = effect {
-                check_duration("effect", *by, SLOWNESS_MAX)?;
-            }
-            let fits = disk.is_none() || *effect == Effect::PowerLoss;
-            require(fits, "disk", "`disk` applies only to a power loss", "`effect: PowerLoss`")
-        }
-        FaultSpec::Config { change, nodes: at, every, .. } => {
-            check_target("nodes", at, nodes)?;
-            if let Change::SlowTimers(factor) = change {
-                check_range("change", *factor, 2, TIMERS_MAX)?;
-            }
-            every.map_or(Ok(()), |every| check_duration("every", every, Span::secs(600)))
-        }
-        _ => Ok(()),
-    }
+fn check_rate(field: &'static str, rate: Rate) -> Result<(), InvalidFault> {
+    let message = "a rate of 0 isn't a fault";
+    require(rate != Rate::NEVER, field, message, "a fraction above 0.0 and at most 1.0")
 }
 
-fn check_timing(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
-    match spec {
-        FaultSpec::SlowLink { from, to, by, jitter } => {
-            check_link(from, to, nodes)?;
-            check_duration("by", *by, SLOWNESS_MAX)?;
-            let message = format!("a jitter of `{jitter}` is out of range");
-            let expected = format!("at most {SLOWNESS_MAX}");
-            require(*jitter <= SLOWNESS_MAX, "jitter", &message, &expected)
-        }
-        FaultSpec::Slow { node, by } | FaultSpec::SlowDisk { node, by } => {
-            check_target("node", node, nodes)?;
-            check_duration("by", *by, SLOWNESS_MAX)
-        }
-        FaultSpec::Pause { node, lasts } => {
-            check_target("node", node, nodes)?;
-            lasts.map_or(Ok(()), |span| check_duration("lasts", span, Span::LONGEST))
-        }
-        FaultSpec::ClockStep { node, by } => {
-            check_target("node", node, nodes)?;
-            require(by.micros != 0, "by", "a clock jump of 0 isn't a fault", "a non-zero duration")
-        }
-        FaultSpec::ClockDrift { node, ppm } => {
-            check_target("node", node, nodes)?;
-            check_drift(*ppm)
-        }
-        _ => Ok(()),
-    }
+fn check_range(field: &'static str, value: u32, low: u32, high: u32) -> Result<(), InvalidFault> {
+    let message = format!("`{value}` is out of range");
+    let expected = format!("a whole number from {low} to {high}");
+    require((low..=high).contains(&value), field, &message, &expected)
 }
 
-fn check_leak(latent: Span, gray: Span, delay: Span) -> Result<(), InvalidFault> {
-    check_duration("latent", latent, Span::LONGEST)?;
-    check_duration("gray", gray, Span::LONGEST)?;
-    check_duration("delay", delay, SLOWNESS_MAX)
+fn check_optional_duration(
+    field: &'static str,
+    span: Option<Span>,
+    longest: Span,
+) -> Result<(), InvalidFault> {
+    span.map_or(Ok(()), |span| check_duration(field, span, longest))
 }
 
+fn check_duration(field: &'static str, span: Span, longest: Span) -> Result<(), InvalidFault> {
+    let message = format!("the duration `{span}` is out of range");
+    let expected = format!("more than 0s and at most {longest}");
+    require(span > Span::ZERO && span <= longest, field, &message, &expected)
+}
+
+/// Returns an error about `field` unless `is_valid`. `message` says what is wrong, and `expected`
+/// says what is accepted.
 fn require(
-    holds: bool,
+    is_valid: bool,
     field: &'static str,
     message: &str,
     expected: &str,
 ) -> Result<(), InvalidFault> {
-    if holds {
-        return Ok(());
-    }
-    Err(InvalidFault {
-        field,
-        member: None,
-        names_a_node: false,
-        message: message.into(),
-        expected: expected.into(),
-    })
-}
-
-fn check_byzantine(
-    byzantine_nodes: &Target,
-    field: &'static str,
-    audience: Option<&Target>,
-    nodes: u16,
-) -> Result<(), InvalidFault> {
-    check_target("nodes", byzantine_nodes, nodes)?;
-    audience.map_or(Ok(()), |some| check_target(field, some, nodes))
-}
-
-fn check_range(field: &'static str, found: u32, low: u32, high: u32) -> Result<(), InvalidFault> {
-    let message = format!("`{found}` is out of range");
-    let expected = format!("a whole number from {low} to {high}");
-    require((low..=high).contains(&found), field, &message, &expected)
-}
-
-fn check_drift(ppm: i32) -> Result<(), InvalidFault> {
-    let range = Clock::DRIFT_PPM_MIN..=Clock::DRIFT_PPM_MAX;
-    let (low, high) = (range.start(), range.end());
-    let expected = format!("a non-zero drift from {low} to {high} ppm");
-    let message = format!("a drift of {ppm} ppm is out of range");
-    require(ppm != 0 && range.contains(&ppm), "ppm", &message, &expected)
-}
-
-fn check_duration(field: &'static str, span: Span, longest: Span) -> Result<(), InvalidFault> {
-    let holds = span > Span::ZERO && span <= longest;
-    let message = format!("the duration `{span}` is out of range");
-    require(holds, field, &message, &format!("more than 0s and at most {longest}"))
-}
-
-fn check_rate(rate: Rate) -> Result<(), InvalidFault> {
-    let message = "a rate of 0 isn't a fault";
-    require(rate != Rate::NEVER, "rate", message, "a fraction above 0.0 and at most 1.0")
-}
-
-fn check_target(field: &'static str, target: &Target, nodes: u16) -> Result<(), InvalidFault> {
-    check_addresses(field, target, |address| check_member(address, nodes))
-}
-
-/// Validates one end of a link, which may also be a client or a monitor.
-fn check_link_end(field: &'static str, target: &Target, nodes: u16) -> Result<(), InvalidFault> {
-    check_addresses(field, target, |address| {
-        if address.is_node() { check_member(address, nodes) } else { Ok(()) }
-    })
-}
-
-/// Calls `check` on each address that `target` lists, and also rejects empty groups and duplicates.
-fn check_addresses(
-    field: &'static str,
-    target: &Target,
-    check: impl Fn(Address) -> Result<(), (String, String)>,
-) -> Result<(), InvalidFault> {
-    match target {
-        Target::Leader | Target::NextLeader | Target::All => Ok(()),
-        Target::Chosen(Choice::LeaderAnd(0)) => Ok(()),
-        Target::Chosen(choice) => {
-            let (Choice::LeaderAnd(count) | Choice::Followers(count) | Choice::Voters(count)) =
-                *choice;
-            check_range(field, u32::from(count), 1, 1_000)
-        }
-        Target::Named(names) => {
-            let found = names.iter().position(|name| name.parse::<Address>().is_err());
-            let Some(k) = found else { return Ok(()) };
-            Err(InvalidFault {
-                field,
-                member: (names.len() > 1).then_some(k),
-                names_a_node: names.len() == 1,
-                message: format!("`{}` isn't an address", names[k]),
-                expected: "a node such as \"n1\" or a client such as \"c1\"".to_owned(),
-            })
-        }
-        Target::Node(node) => check(*node).map_err(|(message, expected)| InvalidFault {
-            field,
-            member: None,
-            names_a_node: true,
-            message,
-            expected,
-        }),
-        Target::Nodes(group) => {
-            require(!group.is_empty(), field, "the group is empty", "at least one node")?;
-            let mut seen = BTreeSet::new();
-            for (k, node) in group.iter().enumerate() {
-                let twice = || (format!("`{node}` is named twice"), "each node once".to_string());
-                let validity = check(*node);
-                let fresh = if seen.insert(*node) { Ok(()) } else { Err(twice()) };
-                validity.and(fresh).map_err(|(message, expected)| InvalidFault {
-                    field,
-                    member: Some(k),
-                    names_a_node: false,
-                    message,
-                    expected,
-                })?;
-            }
-            Ok(())
-        }
-    }
-}
-
-fn check_member(address: Address, nodes: u16) -> Result<(), (String, String)> {
-    let expected = || format!("a node from n1 to n{nodes}");
-    match address {
-        Address::Node(k) if (1..=nodes).contains(&k) => Ok(()),
-        Address::Node(_) => Err((format!("there is no node `{address}`"), expected())),
-        Address::Client(_) => Err((format!("`{address}` is a client, not a node"), expected())),
-        Address::Monitor(_) => Err((format!("`{address}` is a monitor, not a node"), expected())),
-    }
-}
-
-fn check_link(from: &Target, to: &Target, nodes: u16) -> Result<(), InvalidFault> {
-    check_link_end("from", from, nodes)?;
-    check_link_end("to", to, nodes)?;
-    let single = !matches!(to, Target::Nodes(_));
-    let message = "a node has no link to itself";
-    require(!(single && from == to), "to", message, "a node other than the sender")?;
-    let leaders = |target: &Target| matches!(target, Target::Leader | Target::NextLeader);
-    let message = "both ends would be the same leader";
-    require(!(leaders(from) && leaders(to)), "to", message, "a node or a group of nodes")
-}
-
-fn check_partition(kind: Cut, isolate: &Target, nodes: u16) -> Result<(), InvalidFault> {
-    check_target("isolate", isolate, nodes)?;
-    let all = if *isolate == Target::All { usize::from(nodes) } else { 1 };
-    let named = super::to_primitives::listed_addresses(isolate).map_or(all, <[Address]>::len);
-    let message = "the other side of the partition is empty";
-    let expected = format!("fewer than all {nodes} nodes");
-    require(named < usize::from(nodes), "isolate", message, &expected)?;
-    let chosen = matches!(isolate, Target::Chosen(_));
-    let message =
-        "a partial partition cannot choose its bridge from a target that is resolved at run time";
-    require(!(chosen && kind == Cut::Partial), "kind", message, "`Complete`, or nodes by name")?;
-    let message = "a partial partition needs a node on each side and a bridge";
-    require(kind != Cut::Partial || nodes >= 3, "kind", message, "at least 3 nodes")
+    if is_valid { Ok(()) } else { Err(InvalidFault::new(field, message, expected)) }
 }
 
 #[cfg(test)]

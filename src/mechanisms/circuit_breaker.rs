@@ -4,8 +4,13 @@
 //! A closed circuit passes all requests, and an open one passes none. After a timeout it becomes
 //! half-open and passes one trial request, whose result closes or reopens it.
 //!
-//! Each allowed attempt has a `Permit`, which it returns however it ends. As in gobreaker, a result
-//! counts only if the circuit has not changed state since the attempt began.
+//! Each allowed attempt has a `Permit`, which it returns however it ends. As in the Go library
+//! gobreaker, a result counts only if the circuit has not changed state since the attempt began. To
+//! detect that, a *generation* number counts the changes, and each permit records it.
+//!
+//! Clients call `admit` before an attempt and `finish` after it. These build on `asks`, `succeeded`
+//! and `failed`, which take no permit and so cannot recognise a late result. `decision` only looks,
+//! and changes nothing.
 
 use serde::{Deserialize, Serialize};
 
@@ -67,6 +72,7 @@ struct Entry {
 pub(crate) struct Permit {
     pub node: Address,
     pub is_trial: bool,
+    /// The breaker's generation when the attempt began.
     generation: u32,
 }
 
@@ -90,8 +96,8 @@ pub struct Breaker {
     circuits: SmallMap<Option<Address>, Entry>,
     /// Number of changes of state in all circuits.
     generation: u32,
-    /// Whether the run must behave as it did up to 0.7.0, when late results counted too. Most
-    /// runs in which a circuit opens have some.
+    /// Whether the run must match a recording made by release 0.7.0 or earlier, in which late
+    /// results counted too.
     pub(crate) has_rules_of_0_7: bool,
 }
 
@@ -114,7 +120,10 @@ impl Breaker {
 
     /// Returns the key of the circuit for `node`: the node itself, or `None` for the whole cluster.
     pub fn circuit(&self, node: Address) -> Option<Address> {
-        Some(node).filter(|_| self.spec.scope == Scope::Node)
+        match self.spec.scope {
+            Scope::Node => Some(node),
+            Scope::Whole => None,
+        }
     }
 
     fn state(&self, node: Address) -> State {
@@ -128,12 +137,12 @@ impl Breaker {
     }
 
     fn set_failure_count(&mut self, node: Address, failure_count: u16) {
-        let unused = Entry { state: State::CLOSED, since: 0 };
-        let entry = self.circuits.entry(self.circuit(node)).or_insert(unused);
+        let initial = Entry { state: State::CLOSED, since: 0 };
+        let entry = self.circuits.entry(self.circuit(node)).or_insert(initial);
         entry.state = State::Closed { failure_count };
     }
 
-    /// Returns what `asks` would decide, without starting a trial.
+    /// Returns whether a request to `node` would be allowed, without starting a trial.
     pub(crate) fn decision(&self, node: Address, now: Instant) -> BreakerDecision {
         if !self.on {
             return BreakerDecision::Passes;
@@ -172,11 +181,13 @@ impl Breaker {
     ) -> Option<Circuit> {
         let node = permit.node;
         let entry = self.circuits.get(&self.circuit(node));
-        if entry.is_some_and(|entry| entry.since > permit.generation) {
+        let has_changed_state = entry.is_some_and(|entry| entry.since > permit.generation);
+        if has_changed_state {
             return self.record_late(node, ending, now);
         }
         if ending == Ending::Abandoned && self.state(node) == State::HalfOpen {
-            // The next attempt becomes the trial.
+            // The trial gave no result. Reopen with no waiting time, so that the next attempt
+            // becomes the trial.
             self.change_state(node, State::Open { until: now });
             return Some(Circuit::Open);
         }
@@ -184,6 +195,7 @@ impl Breaker {
     }
 
     /// Handles a result whose attempt has ended already, or began before the circuit changed state.
+    /// Such a result is ignored, except under the rules of 0.7.0.
     pub(crate) fn record_late(
         &mut self,
         node: Address,
@@ -205,11 +217,13 @@ impl Breaker {
     /// it changed.
     pub fn succeeded(&mut self, node: Address) -> Option<Circuit> {
         match self.state(node) {
+            // The circuit is closed and has no failures to reset.
             State::CLOSED => None,
             State::Closed { .. } => {
                 self.set_failure_count(node, 0);
                 None
             }
+            // Only in old recordings does a late success close an open circuit.
             State::Open { .. } if !self.has_rules_of_0_7 => None,
             State::Open { .. } | State::HalfOpen => {
                 self.change_state(node, State::CLOSED);

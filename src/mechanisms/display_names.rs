@@ -4,9 +4,10 @@
 //! them, so they never change. User-facing text uses the display names, and files may use those as
 //! aliases.
 
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, de};
 
 use super::{Mechanism, all, of_switch};
+use crate::sim::script::directive;
 
 impl Mechanism {
     /// Returns the mechanism's display name, such as `idempotency key`.
@@ -43,7 +44,8 @@ pub(crate) fn title(name: &str) -> &str {
 
 /// Returns the display name of an on/off setting: `fsync before acknowledging` for `sync_first`.
 pub(crate) fn setting_title(switch: &str) -> String {
-    let title = of_switch(switch).map_or_else(|| option_title(switch), |found| found.title());
+    let title =
+        of_switch(switch).map_or_else(|| option_title(switch), |mechanism| mechanism.title());
     title.replace('_', " ")
 }
 
@@ -95,7 +97,7 @@ fn option_title(switch: &str) -> &str {
     OPTIONS.iter().find(|(id, ..)| *id == switch).map_or(switch, |(_, title, _)| title)
 }
 
-/// Says what a switch does that is neither a mechanism nor a rule.
+/// Describes the effect of a switch in `OPTIONS`. Returns `None` for any other switch.
 pub(crate) fn option_effect(switch: &str) -> Option<&'static str> {
     OPTIONS.iter().find(|(id, ..)| *id == switch).map(|(.., effect)| *effect)
 }
@@ -115,13 +117,15 @@ pub(crate) fn deserialize_switch<'de, D: Deserializer<'de>>(from: D) -> Result<S
     Ok(setting_id(&String::deserialize(from)?).to_owned())
 }
 
-/// Like `deserialize_switch`, for a field that no release writes a directive into.
+/// Like `deserialize_switch`, but rejects names with a reserved prefix. Scripts store some commands
+/// (*directives*) as such switch names. Use this for fields that can only hold a real switch.
 pub(crate) fn deserialize_plain_switch<'de, D: Deserializer<'de>>(
     from: D,
 ) -> Result<String, D::Error> {
     let name = deserialize_switch(from)?;
-    let wrong = |why| serde::de::Error::custom(format!("{why}; expected the name of a switch"));
-    crate::sim::script::directive::refuse(&name).map_err(wrong)?;
+    if let Err(why) = directive::check_not_reserved(&name) {
+        return Err(de::Error::custom(format!("{why}; expected the name of a switch")));
+    }
     Ok(name)
 }
 

@@ -1,14 +1,19 @@
 //! A load balancer over the healthy instances of a service.
 //!
+//! An instance is *in rotation* if it is registered and considered healthy.
+//!
 //! If too few healthy instances remain to handle the load, it can send to all instances regardless
 //! of health (Envoy's panic threshold; see "Load balancing" in its documentation).
+//!
+//! Callers use `select`, which applies the policy and consults their circuit breaker. `next` is
+//! plain round robin. Health checks call `leave` and `join`, and an instance that shuts down is
+//! removed with `deregister`.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use super::circuit_breaker::{Breaker, BreakerDecision, Permit};
-
 #[doc(hidden)]
 pub use crate::compat::types::mechanisms_load_balancer::*;
 use crate::sim::collections::SmallMap;
@@ -31,6 +36,7 @@ pub enum Balancer {
 /// for each request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LoadBalancer {
+    /// The instances are the `count` nodes with consecutive numbers from `first`.
     first: u16,
     count: u16,
     panic_threshold: Rate,
@@ -51,16 +57,15 @@ impl LoadBalancer {
     /// Creates a balancer over `count` nodes starting at `first`, all in rotation. If the fraction
     /// in rotation falls below `panic_threshold`, all instances are used regardless of health.
     pub fn new(first: u16, count: u16, panic_threshold: Rate) -> LoadBalancer {
-        let (unhealthy, policy, deregistered, outstanding) = Default::default();
         LoadBalancer {
             first,
             count,
             panic_threshold,
-            unhealthy,
+            unhealthy: BTreeSet::new(),
             last_selected: 0,
-            policy,
-            deregistered,
-            outstanding,
+            policy: Balancer::default(),
+            deregistered: BTreeSet::new(),
+            outstanding: SmallMap::new(),
         }
     }
 
@@ -72,8 +77,8 @@ impl LoadBalancer {
     /// Sets the initial round-robin position, so that different callers start with different
     /// instances.
     #[must_use]
-    pub fn from(mut self, place: u64) -> LoadBalancer {
-        self.last_selected = (place % u64::from(self.count.max(1))) as u16;
+    pub fn from(mut self, position: u64) -> LoadBalancer {
+        self.last_selected = (position % u64::from(self.count.max(1))) as u16;
         self
     }
 
@@ -84,6 +89,7 @@ impl LoadBalancer {
 
     /// Returns the number of instances in rotation.
     pub fn ready(&self) -> usize {
+        // An instance can be both unhealthy and deregistered, and must be subtracted only once.
         usize::from(self.count)
             - self.unhealthy.len()
             - self.deregistered.difference(&self.unhealthy).count()
@@ -96,7 +102,10 @@ impl LoadBalancer {
 
     /// Removes an instance from rotation. Returns whether it was in rotation.
     pub fn leave(&mut self, instance: Address) -> bool {
-        !self.deregistered.contains(&instance) && self.unhealthy.insert(instance)
+        if self.deregistered.contains(&instance) {
+            return false;
+        }
+        self.unhealthy.insert(instance)
     }
 
     /// Deregisters an instance, so that it is never selected until `join` is called for it.
@@ -112,15 +121,24 @@ impl LoadBalancer {
 
     /// Lists the instances that may be selected, starting after the most recently selected one.
     fn candidates(&self) -> impl Iterator<Item = Address> + '_ {
-        let present = usize::from(self.count) - self.deregistered.len();
-        let least = present as u64 * u64::from(self.panic_threshold.as_ppm());
-        let enough = self.ready() as u64 * 1_000_000 >= least && self.ready() > 0;
-        let panics = !enough && self.panic_threshold > Rate::NEVER;
-        let in_turn = (1..=self.count)
-            .map(|step| Address::Node(self.first + (self.last_selected + step) % self.count));
-        in_turn.filter(move |it| {
-            !self.deregistered.contains(it) && (panics || !self.unhealthy.contains(it))
-        })
+        let ignores_health = self.is_in_panic();
+        (1..=self.count)
+            .map(|step| Address::Node(self.first + (self.last_selected + step) % self.count))
+            .filter(move |instance| {
+                !self.deregistered.contains(instance)
+                    && (ignores_health || !self.unhealthy.contains(instance))
+            })
+    }
+
+    /// Returns whether too few instances are in rotation to meet the panic threshold, if any.
+    fn is_in_panic(&self) -> bool {
+        if self.panic_threshold == Rate::NEVER {
+            return false;
+        }
+        let registered = (usize::from(self.count) - self.deregistered.len()) as u64;
+        let in_rotation = self.ready() as u64;
+        let threshold_ppm = u64::from(self.panic_threshold.as_ppm());
+        in_rotation == 0 || in_rotation * 1_000_000 < registered * threshold_ppm
     }
 
     /// Returns the number of instances that may be selected, which includes unhealthy ones in a
@@ -130,14 +148,18 @@ impl LoadBalancer {
     }
 
     fn mark_selected(&mut self, instance: Address) {
+        // `index` counts from 0, whereas node numbers, such as `first`, count from 1.
         self.last_selected = instance.index() as u16 + 1 - self.first;
     }
 
     /// Selects the next instance in round-robin order, skipping `avoid` if there is an alternative.
     /// Returns `None` if no instance is available.
     pub fn next(&mut self, avoid: Option<Address>) -> Option<Address> {
-        let other = self.candidates().find(|instance| Some(*instance) != avoid);
-        other.inspect(|instance| self.mark_selected(*instance)).or_else(|| self.candidates().next())
+        let Some(instance) = self.candidates().find(|instance| Some(*instance) != avoid) else {
+            return self.candidates().next();
+        };
+        self.mark_selected(instance);
+        Some(instance)
     }
 
     /// Returns whether there are instances to select, and `breaker` refuses them all.
@@ -152,32 +174,41 @@ impl LoadBalancer {
     pub(crate) fn select(
         &mut self,
         avoid: Option<Address>,
-        (breaker, now): (&mut Breaker, Instant),
+        breaker: &mut Breaker,
+        now: Instant,
         draw: impl FnOnce(u64) -> u64,
     ) -> Result<Permit, CallFailure> {
-        if self.policy == Balancer::RoundRobin {
-            // An instance that is refused uses up its turn too.
-            for _ in 0..self.ready().max(1) {
-                let instance = self.next(avoid).ok_or(CallFailure::NoInstance)?;
-                if let Some(permit) = breaker.admit(instance, now) {
-                    return Ok(permit);
-                }
-            }
+        // Round robin first tries the instances in turn. That can miss some, such as `avoid`, so if
+        // it finds none, the general search below tries every candidate.
+        if self.policy == Balancer::RoundRobin
+            && let Some(permit) = self.select_round_robin(avoid, breaker, now)
+        {
+            return Ok(permit);
         }
-        let (mut best, last): (Vec<_>, Vec<_>) =
+
+        let (mut preferred, avoided): (Vec<_>, Vec<_>) =
             self.candidates().partition(|instance| Some(*instance) != avoid);
-        if best.is_empty() && last.is_empty() {
+        if preferred.is_empty() && avoided.is_empty() {
             return Err(CallFailure::NoInstance);
         }
-        // Otherwise a refused instance would pass its whole share of the draws to its neighbour.
+        // Remove the instances that the breaker refuses before the random draw. Otherwise each
+        // would pass its whole share of the draws to the next in the list, as it does in recordings
+        // up to release 0.7.0.
         if !breaker.has_rules_of_0_7 {
-            best.retain(|instance| breaker.decision(*instance, now) != BreakerDecision::Refuses);
+            preferred
+                .retain(|instance| breaker.decision(*instance, now) != BreakerDecision::Refuses);
         }
-        match (self.policy, best.len()) {
-            (Balancer::Random, count @ 2..) => best.rotate_left(draw(count as u64) as usize),
-            _ => best.sort_by_key(|instance| self.outstanding.get(instance).copied().unwrap_or(0)),
+
+        // Put the policy's choice first: a random instance, or the one with the fewest outstanding
+        // requests. The sort is stable, so ties stay in round-robin order.
+        if self.policy == Balancer::Random && preferred.len() > 1 {
+            let chosen = draw(preferred.len() as u64) as usize;
+            preferred.rotate_left(chosen);
+        } else {
+            preferred.sort_by_key(|instance| self.outstanding.get(instance).copied().unwrap_or(0));
         }
-        for instance in best.into_iter().chain(last) {
+
+        for instance in preferred.into_iter().chain(avoided) {
             let Some(permit) = breaker.admit(instance, now) else { continue };
             self.mark_selected(instance);
             if self.policy != Balancer::RoundRobin {
@@ -188,10 +219,26 @@ impl LoadBalancer {
         Err(CallFailure::BreakerOpen)
     }
 
+    /// Tries the instances in turn for one round. An instance that is refused uses up its turn too.
+    fn select_round_robin(
+        &mut self,
+        avoid: Option<Address>,
+        breaker: &mut Breaker,
+        now: Instant,
+    ) -> Option<Permit> {
+        for _ in 0..self.ready().max(1) {
+            let instance = self.next(avoid)?;
+            if let Some(permit) = breaker.admit(instance, now) {
+                return Some(permit);
+            }
+        }
+        None
+    }
+
     /// Records that an attempt at an instance has ended.
     pub(crate) fn finish_request(&mut self, instance: Address) {
-        if let Some(open) = self.outstanding.get_mut(&instance) {
-            *open -= 1;
+        if let Some(count) = self.outstanding.get_mut(&instance) {
+            *count -= 1;
         }
     }
 
@@ -250,7 +297,7 @@ mod tests {
                     }
                     let mut breaker = breaker_with(open);
                     for avoid in balancer.all().map(Some).chain([None]) {
-                        let selected = balancer.select(avoid, (&mut breaker, Instant::ZERO), |_| 0);
+                        let selected = balancer.select(avoid, &mut breaker, Instant::ZERO, |_| 0);
                         assert_eq!(
                             selected.is_ok(),
                             open != 0b111,
@@ -271,7 +318,7 @@ mod tests {
         let mut to_second = 0;
         for turn in 0..600 {
             let draw = |count| crate::sim::rng::mix(turn) % count;
-            let permit = balancer.select(None, (&mut breaker, Instant::ZERO), draw);
+            let permit = balancer.select(None, &mut breaker, Instant::ZERO, draw);
             to_second += u32::from(permit.is_ok_and(|permit| permit.node == Address::Node(2)));
         }
         assert!((260..=340).contains(&to_second), "{to_second} of 600");

@@ -9,9 +9,11 @@
 //! operation: fsync before acknowledging, anti-entropy, reconnect, the monotonic clock and phi
 //! accrual. Only a run without them shows what they prevent.
 //!
-//! Non-goals: claiming that a mechanism helps. To find out, turn it off and repeat the run.
+//! The catalogue does not claim that a mechanism helps in a given run. To find out, turn it off and
+//! repeat the run.
 //!
-//! The lists in `catalogue` are released with their lengths. CONTRIBUTING.md says how to add a mechanism.
+//! The lists in `catalogue` are public arrays, so their lengths cannot change. CONTRIBUTING.md says
+//! how to add a mechanism.
 
 pub mod catalogue;
 pub mod circuit_breaker;

@@ -2,6 +2,10 @@
 //!
 //! Four client switches control them: `retry` enables retries, `backoff` doubles the delay,
 //! `jitter` randomizes it, and `retry_budget` limits retries to a fraction of all requests.
+//!
+//! Call `called` for each new request, which adds to the budget. After a failure, `again` decides
+//! on a retry and returns its delay. Calls in a service graph use `retry_delay` instead, which also
+//! applies their `RetryLimits`.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -69,6 +73,23 @@ pub(crate) struct RetryLimits {
     pub deadline: Option<Span>,
 }
 
+impl RetryLimits {
+    /// Returns whether `retry_on` allows a retry after this failure.
+    fn allows_retry_after(&self, failure: CallFailure) -> bool {
+        let Some(retry_on) = &self.retry_on else { return true };
+        let kind = match failure {
+            CallFailure::Timeout | CallFailure::PoolTimeout => RetryOn::Timeout,
+            CallFailure::Refused | CallFailure::ConnectionLimit | CallFailure::NoInstance => {
+                RetryOn::Refused
+            }
+            CallFailure::Overloaded => RetryOn::Overloaded,
+            CallFailure::Error => RetryOn::Error,
+            CallFailure::BreakerOpen | CallFailure::Deadline => return false,
+        };
+        retry_on.contains(&kind)
+    }
+}
+
 impl RetrySpec {
     /// Returns the maximum number of attempts, including the first.
     pub const fn attempts(self) -> u16 {
@@ -132,17 +153,18 @@ pub enum NoMore {
 }
 
 impl Retry {
-    /// Creates a retry policy whose retry budget allows `percent` retries per 100 requests.
-    pub fn new(spec: RetrySpec, percent: u8, (on, budgeted): (bool, bool)) -> Retry {
-        let exponential = matches!(spec, RetrySpec::Exponential { .. });
+    /// Creates a retry policy whose retry budget allows `percent` retries per 100 requests. The
+    /// two flags enable retries and the budget.
+    pub fn new(spec: RetrySpec, percent: u8, (on, has_budget): (bool, bool)) -> Retry {
+        let backs_off = matches!(spec, RetrySpec::Exponential { .. });
         let jitters = matches!(spec, RetrySpec::Exponential { jitter: Jitter::Full, .. });
         Retry {
             spec,
             on,
-            backs_off: exponential,
+            backs_off,
             jitters,
             budget: Budget {
-                on: budgeted,
+                on: has_budget,
                 tokens_per_request: u32::from(percent) * (TOKENS_PER_RETRY / 100),
                 tokens: TOKENS_PER_RETRY * RESERVE_TRIES,
             },
@@ -152,67 +174,72 @@ impl Retry {
 
     /// Creates the retry policy of a call between services.
     pub(crate) fn with_limits(spec: RetrySpec, budget: Option<Rate>, limits: RetryLimits) -> Retry {
-        let mut retry =
-            Retry { limits: Arc::new(limits), ..Retry::new(spec, 0, (true, budget.is_some())) };
+        let is_enabled = true;
+        let mut retry = Retry::new(spec, 0, (is_enabled, budget.is_some()));
+        // A retry costs a million tokens, so a request earns the budget in parts per million.
         retry.budget.tokens_per_request = budget.map_or(0, Rate::as_ppm);
+        retry.limits = Arc::new(limits);
         retry
     }
 
-    /// Decides whether to retry a service call that failed with `why` after `tried` attempts, and
-    /// returns the range of the retry delay if so. `left` is the time until the call's deadline.
+    /// Decides whether to retry a service call that failed with `why` after this many attempts. If
+    /// so, charges the budget and returns the range of the retry delay. `time_left` is the time
+    /// until the call's deadline.
     pub(crate) fn retry_delay(
         &mut self,
-        tried: u16,
+        attempts: u16,
         why: CallFailure,
-        left: Option<Span>,
+        time_left: Option<Span>,
     ) -> Option<RangeInclusive<Span>> {
-        let kind = match why {
-            CallFailure::Timeout | CallFailure::PoolTimeout => Some(RetryOn::Timeout),
-            CallFailure::Refused | CallFailure::ConnectionLimit | CallFailure::NoInstance => {
-                Some(RetryOn::Refused)
-            }
-            CallFailure::Overloaded => Some(RetryOn::Overloaded),
-            CallFailure::Error => Some(RetryOn::Error),
-            CallFailure::BreakerOpen | CallFailure::Deadline => None,
-        };
-        let is_listed = |on: &Vec<RetryOn>| kind.is_some_and(|kind| on.contains(&kind));
-        if left == Some(Span::ZERO) || !self.limits.retry_on.as_ref().is_none_or(is_listed) {
+        if time_left == Some(Span::ZERO) || !self.limits.allows_retry_after(why) {
             return None;
         }
-        let delay = self.again(tried).ok()?;
-        let longest = [self.limits.max_delay, left].into_iter().flatten().min();
-        let capped = |delay: Span| longest.map_or(delay, |longest| delay.min(longest));
-        Some(capped(*delay.start())..=capped(*delay.end()))
+        let delay = self.again(attempts).ok()?;
+        // Cap both ends of the range at the maximum delay and at the time left, if either is set.
+        match [self.limits.max_delay, time_left].into_iter().flatten().min() {
+            Some(cap) => Some(cap.min(*delay.start())..=cap.min(*delay.end())),
+            None => Some(delay),
+        }
     }
 
     /// Charges the retry budget for one extra attempt. Returns `false` if the budget is exhausted.
     pub(crate) fn spend_budget(&mut self) -> bool {
-        let left =
-            self.budget.tokens.checked_sub(if self.budget.on { TOKENS_PER_RETRY } else { 0 });
-        left.inspect(|left| self.budget.tokens = *left).is_some()
+        if !self.budget.on {
+            return true;
+        }
+        if self.budget.tokens < TOKENS_PER_RETRY {
+            return false;
+        }
+        self.budget.tokens -= TOKENS_PER_RETRY;
+        true
     }
 
     /// Records a new request, which adds tokens to the budget.
     pub fn called(&mut self) {
-        let full = TOKENS_PER_RETRY * RESERVE_TRIES;
-        self.budget.tokens = (self.budget.tokens + self.budget.tokens_per_request).min(full);
+        let capacity = TOKENS_PER_RETRY * RESERVE_TRIES;
+        self.budget.tokens = (self.budget.tokens + self.budget.tokens_per_request).min(capacity);
     }
 
-    /// Charges the budget for a retry after `tried` attempts, and returns the range from which to
+    /// Charges the budget for a retry after this many attempts, and returns the range from which to
     /// pick its delay.
     ///
     /// # Errors
     /// Fails if retries are disabled, the attempt limit is reached, or the budget is exhausted.
-    pub fn again(&mut self, tried: u16) -> Result<RangeInclusive<Span>, NoMore> {
-        if !self.on || tried >= self.spec.attempts() {
+    pub fn again(&mut self, attempts: u16) -> Result<RangeInclusive<Span>, NoMore> {
+        if !self.on || attempts >= self.spec.attempts() {
             return Err(NoMore::Attempts);
         }
         if !self.spend_budget() {
             return Err(NoMore::Budget);
         }
-        let doublings = u32::from(tried.saturating_sub(1)).min(DOUBLINGS_MAX);
-        let wait = Span(self.spec.first().0 << if self.backs_off { doublings } else { 0 });
-        Ok(if self.jitters { Span::ZERO..=wait } else { wait..=wait })
+
+        let mut delay = self.spec.first();
+        if self.backs_off {
+            // The first retry follows one attempt, and has the base delay.
+            let doublings = u32::from(attempts.saturating_sub(1)).min(DOUBLINGS_MAX);
+            delay = Span(delay.0 << doublings);
+        }
+        Ok(if self.jitters { Span::ZERO..=delay } else { delay..=delay })
     }
 }
 

@@ -1,4 +1,8 @@
 //! Switches that each turn off one rule of a protocol, to show why it exists.
+//!
+//! Each constant is the name of a switch, and its comment states the rule that holds while the
+//! switch is on. Turning off `RESEND_BACKLOG` or `REPEAT_REFUTATION` reproduces the behaviour of
+//! older releases. `describe` has no text for those two.
 
 /// A Paxos acceptor stores the ballot of the value that it accepts, and not only its promise.
 pub(crate) const STORE_BALLOT: &str = "store_ballot";
@@ -19,37 +23,45 @@ pub(crate) const RESEND_BACKLOG: &str = "resend_backlog";
 /// A SWIM member gossips its refutation again when it learns that a peer has missed it.
 pub(crate) const REPEAT_REFUTATION: &str = "repeat_refutation";
 
-/// Says what a rule demands, and what happens without it.
-pub(crate) fn describe(rule: &str) -> Option<[&'static str; 2]> {
+/// The description of a rule.
+pub(crate) struct RuleText {
+    /// A sentence that states the rule.
+    pub statement: &'static str,
+    /// A clause that says what happens without it.
+    pub without: &'static str,
+}
+
+/// Describes the rule with this switch name.
+pub(crate) fn describe(rule: &str) -> Option<RuleText> {
     Some(match rule {
-        STORE_BALLOT => [
-            "An acceptor stores the ballot in which it accepted its value.",
-            "a restarted acceptor takes its promise for the ballot of its value",
-        ],
-        ADOPT_HIGHEST => [
-            "A proposer proposes the value with the highest ballot that its promises report.",
-            "a proposer proposes its own value, whatever its promises report",
-        ],
-        COMPARE_BALLOTS => [
-            "A proposer ranks the reported values by their ballots.",
-            "a proposer adopts the first value that is reported, and not the newest",
-        ],
-        CHECK_PROMISE => [
-            "An acceptor refuses a ballot that is lower than its promise.",
-            "an acceptor accepts a ballot that it has promised to refuse",
-        ],
-        LEADER_NO_OP => [
-            "A new leader commits an empty entry before it serves reads.",
-            "a new leader serves reads before it knows what is committed",
-        ],
-        COMMIT_OWN_TERM => [
-            "A leader counts replicas only for entries of its own term. Older ones are committed with them.",
-            "a leader commits an entry of an earlier term by counting its replicas",
-        ],
-        MATCHING_REPLIES => [
-            "A client waits for f + 1 matching replies, so that one is from a correct replica.",
-            "a client trusts the first reply",
-        ],
+        STORE_BALLOT => RuleText {
+            statement: "An acceptor stores the ballot in which it accepted its value.",
+            without: "a restarted acceptor takes its promise for the ballot of its value",
+        },
+        ADOPT_HIGHEST => RuleText {
+            statement: "A proposer proposes the value with the highest ballot that its promises report.",
+            without: "a proposer proposes its own value, whatever its promises report",
+        },
+        COMPARE_BALLOTS => RuleText {
+            statement: "A proposer ranks the reported values by their ballots.",
+            without: "a proposer adopts the first value that is reported, and not the newest",
+        },
+        CHECK_PROMISE => RuleText {
+            statement: "An acceptor refuses a ballot that is lower than its promise.",
+            without: "an acceptor accepts a ballot that it has promised to refuse",
+        },
+        LEADER_NO_OP => RuleText {
+            statement: "A new leader commits an empty entry before it serves reads.",
+            without: "a new leader serves reads before it knows what is committed",
+        },
+        COMMIT_OWN_TERM => RuleText {
+            statement: "A leader counts replicas only for entries of its own term. Older ones are committed with them.",
+            without: "a leader commits an entry of an earlier term by counting its replicas",
+        },
+        MATCHING_REPLIES => RuleText {
+            statement: "A client waits for f + 1 matching replies, so that one is from a correct replica.",
+            without: "a client trusts the first reply",
+        },
         _ => return None,
     })
 }

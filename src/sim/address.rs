@@ -30,23 +30,25 @@ impl Address {
     /// Returns the zero-based index among addresses of the same kind.
     pub const fn index(self) -> usize {
         match self {
-            Address::Node(k) | Address::Client(k) | Address::Monitor(k) => k as usize - 1,
+            Address::Node(number) | Address::Client(number) | Address::Monitor(number) => {
+                number as usize - 1
+            }
         }
     }
 
     /// Returns an integer sort key that orders nodes before clients, and clients before monitors.
     pub(super) const fn sort_key(self) -> u32 {
         match self {
-            Address::Node(k) => k as u32,
-            Address::Client(k) => 1 << 16 | k as u32,
-            Address::Monitor(k) => 2 << 16 | k as u32,
+            Address::Node(number) => number as u32,
+            Address::Client(number) => 1 << 16 | number as u32,
+            Address::Monitor(number) => 2 << 16 | number as u32,
         }
     }
 
     /// Returns the node number, or `None` for a client or monitor.
     pub const fn node(self) -> Option<u16> {
         match self {
-            Address::Node(k) => Some(k),
+            Address::Node(number) => Some(number),
             Address::Client(_) | Address::Monitor(_) => None,
         }
     }
@@ -71,9 +73,9 @@ impl PartialOrd for Address {
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Address::Node(k) => f.pad(&format!("n{k}")),
-            Address::Client(k) => f.pad(&format!("c{k}")),
-            Address::Monitor(k) => f.pad(&format!("m{k}")),
+            Address::Node(number) => f.pad(&format!("n{number}")),
+            Address::Client(number) => f.pad(&format!("c{number}")),
+            Address::Monitor(number) => f.pad(&format!("m{number}")),
         }
     }
 }
@@ -83,25 +85,25 @@ impl FromStr for Address {
 
     /// Parses an address such as `n1` or `node 1`. A bare number is a node.
     fn from_str(text: &str) -> Result<Address, String> {
-        let wrong = || {
+        let invalid = || {
             format!(
                 "`{text}` isn't an address; expected a node such as \"n1\" or a client such as \
                  \"c1\""
             )
         };
         let name = text.trim().to_lowercase();
-        let digits = name.find(|c: char| c.is_ascii_digit()).ok_or_else(wrong)?;
-        let (kind, number) = name.split_at(digits);
-        let number: u16 = number.parse().map_err(|_| wrong())?;
+        let number_start = name.find(|c: char| c.is_ascii_digit()).ok_or_else(invalid)?;
+        let (kind, number) = name.split_at(number_start);
+        let number: u16 = number.parse().map_err(|_| invalid())?;
         if !(1..=Address::LARGEST).contains(&number) {
-            return Err(wrong());
+            return Err(invalid());
         }
         let kind = if kind.is_empty() { "node" } else { kind };
         match kind.trim_end_matches(|c: char| c.is_whitespace() || matches!(c, '-' | '_')) {
             "n" | "node" => Ok(Address::Node(number)),
             "c" | "client" => Ok(Address::Client(number)),
             "m" | "monitor" => Ok(Address::Monitor(number)),
-            _ => Err(wrong()),
+            _ => Err(invalid()),
         }
     }
 }

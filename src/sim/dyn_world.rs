@@ -1,4 +1,9 @@
 //! The `Sim` trait, an object-safe interface to a `World` that hides its protocol and client types.
+//!
+//! A *world* is one simulated run: its nodes, clients, network and queue of future events. The
+//! owner drives it by calling `advance` to process the next event, and `apply` to feed it an
+//! *input* from outside, such as a fault. Both write what happens to a `TraceSink`, as trace
+//! *records*.
 
 use std::fmt::Debug;
 
@@ -23,13 +28,17 @@ pub trait Sim: Debug + Send + Sync {
     /// the number processed, not counting queue entries for timers that were canceled or
     /// rescheduled.
     fn advance_to_record(&mut self, until: Instant, sink: &mut TraceSink) -> u64 {
-        let (records, mut taken) = (sink.records.len(), 0);
-        while sink.records.len() == records && self.next_at().is_some_and(|at| at <= until) {
-            let before = self.events();
+        let records_before = sink.records.len();
+        let mut processed = 0;
+        while sink.records.len() == records_before && self.next_at().is_some_and(|at| at <= until) {
+            let events_before = self.events();
             self.advance(sink);
-            taken += u64::from(self.events() > before);
+            // The entry of a canceled or rescheduled timer leaves the event count unchanged.
+            if self.events() > events_before {
+                processed += 1;
+            }
         }
-        taken
+        processed
     }
 
     /// Applies an input at time `at`, which must be between `now` and the next event.
@@ -50,17 +59,17 @@ pub trait Sim: Debug + Send + Sync {
     /// Returns a snapshot of the world for display.
     fn scene(&self) -> WorldSnapshot;
 
-    /// Returns a node's detailed state with at most `rows` log rows, or `None` if `who` is not a
-    /// node.
-    fn inspect(&self, who: Address, rows: usize) -> Option<Inspection>;
+    /// Returns a node's detailed state with at most `rows` log rows, or `None` if `node` is the
+    /// address of a client or monitor.
+    fn inspect(&self, node: Address, rows: usize) -> Option<Inspection>;
 
     /// Returns a node's running timers, ordered by expiry.
-    fn timers(&self, _who: Address) -> Vec<RunningTimer> {
+    fn timers(&self, _node: Address) -> Vec<RunningTimer> {
         Vec::new()
     }
 
     /// Returns a node's utilization, or `None` if the node is not a service.
-    fn pressure(&self, _who: Address) -> Option<Utilisation> {
+    fn pressure(&self, _node: Address) -> Option<Utilisation> {
         None
     }
 

@@ -2,6 +2,11 @@
 //!
 //! The strings that identify events and timers are exported in traces and must not change.
 //! `note_text` and `timer_title` map them to user-facing text.
+//!
+//! Every write in a run has a different value, whose decimal digits say where it came from:
+//! `(source * 1,000 + client) * 1,000,000 + serial`. The *source* tells ordinary requests from
+//! those of a monitor or a load spike. A Byzantine node *forges* a value by adding a large offset
+//! to it. `format_value` decodes all this into a short name, such as `5b*`.
 
 use std::borrow::Cow;
 
@@ -105,16 +110,24 @@ pub(crate) fn timer_title(timer: &str) -> &str {
     }
 }
 
-/// The number of values in the block from which a client takes those that it writes.
+/// The size of the range of values that is reserved for each client's writes.
 pub(crate) const VALUES_PER_CLIENT: u64 = 1_000_000;
-/// What Byzantine nodes add to a value, and the mark that shows it. Any run can have the `*`, and
-/// each protocol has at most one of the others.
+const CLIENTS_PER_SOURCE: u64 = 1_000;
+
+const ORDINARY_SOURCE: u64 = 0;
+/// Monitors are numbered from 10,000, so their values have source 10.
+const MONITOR_SOURCE: u64 = 10;
+const SPIKE_SOURCE: u64 = 100;
+
+/// Each offset that Byzantine nodes add to a value, and the mark that shows it. Any run can have
+/// the `*`, and each protocol has at most one of the others. The numbers repeat constants in the
+/// protocols, which this module may not import.
 const FORGERIES: [(u64, char); 5] = [
-    (1 << 40, '^'),
-    (1_000_000_000_000, '^'),
+    (1 << 40, '^'),           // quorum store
+    (1_000_000_000_000, '^'), // single-decree Paxos
     (900_000_000_000, '*'),
-    (900_000_000, '^'),
-    (500_000_000, '^'),
+    (900_000_000, '^'), // atomic commit
+    (500_000_000, '^'), // gossip
 ];
 /// The most marks on one value. Each stands for one forgery.
 const MARKS_MAX: u32 = 3;
@@ -129,67 +142,105 @@ pub(crate) fn format_value(value: u64) -> String {
     format_value_with(value, &|_| None)
 }
 
-/// Formats a value as `format_value` does, but prefers the run's name for the value that was forged.
-pub(crate) fn format_value_with(value: u64, own_name: &dyn Fn(u64) -> Option<String>) -> String {
-    let mut known = (0..=MARKS_MAX).filter_map(|marks| format_forged(value, marks, own_name));
-    known.next().unwrap_or_else(|| {
-        let places = std::iter::successors(Some(value), |rest| (*rest >= 36).then_some(rest / 36));
-        let digits = places.filter_map(|rest| char::from_digit((rest % 36) as u32, 36));
-        std::iter::once('~').chain(digits.collect::<Vec<_>>().into_iter().rev()).collect()
+/// Formats a value as `format_value` does, but uses `custom_name` for the original, unforged value
+/// if it returns a name.
+pub(crate) fn format_value_with(value: u64, custom_name: &dyn Fn(u64) -> Option<String>) -> String {
+    // Prefer the reading with the fewest forgeries.
+    (0..=MARKS_MAX)
+        .find_map(|forgeries| format_forged(value, forgeries, custom_name))
+        .unwrap_or_else(|| format!("~{}", base_36(value)))
+}
+
+/// Formats a value that a client wrote and that was then forged exactly `forgeries` times. Returns
+/// `None` if the value cannot have arisen in that way.
+fn format_forged(
+    value: u64,
+    forgeries: u32,
+    custom_name: &dyn Fn(u64) -> Option<String>,
+) -> Option<String> {
+    if forgeries == 0 {
+        return format_unforged(value, custom_name);
+    }
+    FORGERIES.iter().find_map(|(offset, mark)| {
+        let original = value.checked_sub(*offset)?;
+        // Clients are numbered from 1, so these values, which would be client 0's, are never
+        // written and cannot be the original of a forgery.
+        let is_never_written = (1..VALUES_PER_CLIENT).contains(&original);
+        if is_never_written {
+            return None;
+        }
+        let name = format_forged(original, forgeries - 1, custom_name)?;
+        Some(format!("{name}{mark}"))
     })
+}
+
+/// Formats a value as a client wrote it. Returns `None` if it does not have the form of a write.
+fn format_unforged(value: u64, custom_name: &dyn Fn(u64) -> Option<String>) -> Option<String> {
+    let source = value / (CLIENTS_PER_SOURCE * VALUES_PER_CLIENT);
+    let client = value / VALUES_PER_CLIENT % CLIENTS_PER_SOURCE;
+    let serial = value % VALUES_PER_CLIENT;
+
+    let prefix = match source {
+        ORDINARY_SOURCE => "",
+        MONITOR_SOURCE => "test",
+        SPIKE_SOURCE => "+",
+        _ => return None,
+    };
+    // The suffix identifies the client: nothing for the first, `b` to `z` for the next 25, and then
+    // `c27` and so on.
+    let suffix = match client {
+        0 if source != ORDINARY_SOURCE => return None,
+        0 | 1 => String::new(),
+        2..=26 => char::from(b'a' + (client - 1) as u8).to_string(),
+        // From 500 on, a client's values would look like forgeries with the offset 500,000,000. A
+        // serial number of five or more digits is not taken for a write of these clients.
+        27..500 if serial < 10_000 => format!("c{client}"),
+        _ => return None,
+    };
+    Some(custom_name(value).unwrap_or_else(|| format!("{prefix}{serial}{suffix}")))
+}
+
+fn base_36(mut number: u64) -> String {
+    const DIGITS: &[u8; 36] = b"0123456789abcdefghijklmnopqrstuvwxyz";
+    let mut text = String::new();
+    loop {
+        text.insert(0, char::from(DIGITS[(number % 36) as usize]));
+        number /= 36;
+        if number == 0 {
+            return text;
+        }
+    }
 }
 
 /// Returns whether a value has the form of a client's write, and is neither forged nor corrupted.
 pub(crate) fn could_be_written(value: u64) -> bool {
-    format_forged(value, 0, &|_| None).is_some()
+    format_unforged(value, &|_| None).is_some()
 }
 
 /// Returns the value of a client's write that `format_value` shows as `name`.
 pub(crate) fn parse_value(name: &str) -> Option<u64> {
-    let (round, rest) = name.strip_prefix('+').map_or((0, name), |rest| (100, rest));
-    let (serial, client) =
-        rest.split_at(rest.find(|it: char| !it.is_ascii_digit()).unwrap_or(rest.len()));
-    let client = match client.as_bytes() {
+    let (source, unprefixed) = match name.strip_prefix('+') {
+        Some(unprefixed) => (SPIKE_SOURCE, unprefixed),
+        None => (ORDINARY_SOURCE, name),
+    };
+    let (digits, suffix) = split_leading_digits(unprefixed);
+    let serial: u32 = digits.parse().ok()?;
+    let client: u16 = match suffix.as_bytes() {
         [] => 1,
         [letter @ b'b'..=b'z'] => u16::from(letter - b'a') + 1,
-        _ => client.strip_prefix('c')?.parse().ok()?,
+        _ => suffix.strip_prefix('c')?.parse().ok()?,
     };
-    let value = (round * 1_000 + u64::from(client)) * VALUES_PER_CLIENT
-        + u64::from(serial.parse::<u32>().ok()?);
+
+    let first_value = (source * CLIENTS_PER_SOURCE + u64::from(client)) * VALUES_PER_CLIENT;
+    let value = first_value + u64::from(serial);
+    // Accept only the exact spelling that `format_value` produces, and not `05` for `5`.
     (format_value(value) == name).then_some(value)
 }
 
-/// Formats a value that a client wrote and that was then forged exactly `marks` times.
-fn format_forged(
-    value: u64,
-    marks: u32,
-    own_name: &dyn Fn(u64) -> Option<String>,
-) -> Option<String> {
-    if marks > 0 {
-        return FORGERIES.iter().find_map(|(offset, mark)| {
-            let original = value.checked_sub(*offset)?;
-            let is_unwritten = (1..VALUES_PER_CLIENT).contains(&original);
-            let name = format_forged(original, marks - 1, own_name).filter(|_| !is_unwritten)?;
-            Some(format!("{name}{mark}"))
-        });
-    }
-    let (round, client, serial) =
-        (value / 1_000_000_000, value / VALUES_PER_CLIENT % 1_000, value % VALUES_PER_CLIENT);
-    let series = match round {
-        0 => "",
-        // Monitors are numbered from 10,000, so their values have `round` 10.
-        10 => "test",
-        100 => "+",
-        _ => return None,
-    };
-    let client = match client {
-        0 if round > 0 => return None,
-        0 | 1 => String::new(),
-        2..=26 => char::from(b'a' + (client - 1) as u8).to_string(),
-        27..500 if serial < 10_000 => format!("c{client}"),
-        _ => return None,
-    };
-    Some(own_name(value).unwrap_or_else(|| format!("{series}{serial}{client}")))
+/// Splits `12ab` into `12` and `ab`.
+fn split_leading_digits(text: &str) -> (&str, &str) {
+    let end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
+    text.split_at(end)
 }
 
 /// Formats a duration with two or three significant digits: `12 ms`, `1.2 s`, `350 us`.
@@ -210,7 +261,8 @@ pub(crate) fn format_transaction(transaction: CallId) -> String {
     }
 }
 
-/// Returns the number of a client's request, as `s3` if it belongs to a load spike.
+/// Returns the number of a client's request, as `s3` if it belongs to a load spike. The requests of
+/// a spike have serial numbers from `CallId::SERIES` up.
 pub(crate) fn short_serial(serial: u32) -> String {
     match serial.checked_sub(CallId::SERIES) {
         Some(number) => format!("s{number}"),
@@ -225,14 +277,21 @@ pub(crate) fn shorten_surge_ids(text: Cow<'_, str>) -> Cow<'_, str> {
         return text;
     }
     let mut pieces = text.split('#');
-    let first = pieces.next().unwrap_or_default().to_owned();
-    Cow::Owned(pieces.fold(first, |done, piece| {
-        let rest = piece.trim_start_matches(|c: char| c.is_ascii_digit());
-        let serial = piece[..piece.len() - rest.len()].parse::<u32>().ok();
-        let follows_client = done.ends_with(|c: char| c.is_ascii_alphanumeric());
-        match serial.and_then(|it| it.checked_sub(CallId::SERIES)).filter(|_| follows_client) {
-            Some(number) => format!("{done}#s{number}{rest}"),
-            None => format!("{done}#{piece}"),
+    let mut shortened = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let follows_client = shortened.ends_with(|c: char| c.is_ascii_alphanumeric());
+        let (digits, after_digits) = split_leading_digits(piece);
+
+        shortened.push('#');
+        if follows_client
+            && let Ok(serial) = digits.parse::<u32>()
+            && serial >= CallId::SERIES
+        {
+            shortened.push_str(&short_serial(serial));
+            shortened.push_str(after_digits);
+        } else {
+            shortened.push_str(piece);
         }
-    }))
+    }
+    Cow::Owned(shortened)
 }

@@ -16,16 +16,17 @@
 //!
 //! - **Disks** hold back a message until earlier writes are durable, except that heartbeats bypass
 //!   a disk that a fault has slowed.
-//! - **Inputs** precede the events of the same instant, so they apply at the same time in a rerun.
+//! - **Inputs** are changes from outside, such as injecting a fault. They precede the events of the
+//!   same instant, so they apply at the same point in a rerun.
 //! - **Byzantine faults** alter a correct node's output through `Protocol::forge`, and bit flips go
-//!   through `Protocol::flip`. Nodes under the same fault collude, and oracles ignore what they
-//!   report about themselves.
+//!   through `Protocol::flip`. Nodes under the same fault collude, and the oracles (property
+//!   checkers) ignore what they report about themselves.
 //! - **Monitors** get a reply to a ping from any running node, whereas deep checks take the normal
 //!   request path. A gray failure shows as a disagreement between monitor and clients.
-//! - **Scripts** run one sentence per input, so a rerun restores a dropped message by omitting that
-//!   input.
-//! - **The trace** has the same event ids and digest at every `TraceLevel`, so sweeps share the
-//!   lab's code path.
+//! - **Scripts** send each command, such as `drop RequestVote n1 -> n2`, as a separate input. A
+//!   rerun can therefore restore the dropped message by omitting that input.
+//! - **The trace** has the same event ids and digest (the hash of the run) at every `TraceLevel`.
+//!   Batch runs that keep little of it therefore use the same code as interactive runs.
 
 pub mod address;
 pub mod client;
@@ -64,7 +65,7 @@ pub use model::work_queue::Service;
 pub use protocol::decisions::Decision;
 pub(crate) use protocol::decisions::{Awaited, DecisionKind, OrderTally, Peers, Refusal};
 pub use protocol::outbox::Outbox;
-pub(crate) use protocol::reactions::{Counted, Reaction, Reason, Until};
+pub(crate) use protocol::reactions::{AcceptedValue, Counted, Reaction, Reason, Until};
 pub use protocol::service_events::{
     CallEvent, CallFailure, Exit, InstanceEvent, ProbeFailure, ProbeKind, Rejection,
 };

@@ -20,15 +20,15 @@ pub use crate::compat::types::sim_rng::*;
 pub struct Identity(pub u64);
 
 impl Identity {
-    /// Derives the identity of one of this event's effects, such as a sent message. `place` is the
-    /// effect's index in the list of effects.
+    /// Derives the identity of one of this event's effects, such as a sent message. `index` is the
+    /// effect's position in the list of effects.
     #[must_use]
     #[inline]
-    pub const fn child(self, place: u64) -> Identity {
-        let is_precomputed = place < INDEX_HASHES.len() as u64;
-        Identity(mix(
-            self.0 ^ if is_precomputed { INDEX_HASHES[place as usize] } else { hash_index(place) }
-        ))
+    pub const fn child(self, index: u64) -> Identity {
+        let is_precomputed = index < INDEX_HASHES.len() as u64;
+        let index_hash =
+            if is_precomputed { INDEX_HASHES[index as usize] } else { hash_index(index) };
+        Identity(mix(self.0 ^ index_hash))
     }
 
     /// Derives an independent identity for a second copy of a message, such as a network duplicate.
@@ -48,19 +48,21 @@ impl Identity {
     }
 }
 
-const fn hash_index(place: u64) -> u64 {
-    mix(place.wrapping_add(0xA076_1D64_78BD_642F))
+/// Hashes an effect's index. Changing the added constant would change every run.
+const fn hash_index(index: u64) -> u64 {
+    mix(index.wrapping_add(0xA076_1D64_78BD_642F))
 }
 
 /// Precomputed hashes of the effect indices 0 to 31, which speed up `Identity::child`. Few events
 /// produce more than 32 effects.
 static INDEX_HASHES: [u64; 32] = {
-    let (mut places, mut place) = ([0; _], 0);
-    while place < places.len() {
-        places[place] = hash_index(place as u64);
-        place += 1;
+    let mut hashes = [0; _];
+    let mut index = 0;
+    while index < hashes.len() {
+        hashes[index] = hash_index(index as u64);
+        index += 1;
     }
-    places
+    hashes
 };
 
 /// The `SplitMix64` increment: 2^64 divided by the golden ratio.
@@ -144,15 +146,22 @@ impl KeyedRng {
     /// the generator. This is a shortcut: nearly every sample needs only the first output, and that
     /// output depends on just two of the generator's four state words.
     const fn first_output(key: u64) -> u64 {
-        let (first, last) = (mix(key), mix(key.wrapping_add(GOLDEN_GAMMA.wrapping_mul(3))));
-        first.wrapping_add(last).rotate_left(23).wrapping_add(first)
+        // Seeding fills the four state words with consecutive `SplitMix64` outputs. Compute the
+        // first and the fourth, and apply xoshiro256++'s output function to them.
+        let first_word = mix(key);
+        let last_word = mix(key.wrapping_add(GOLDEN_GAMMA.wrapping_mul(3)));
+        first_word.wrapping_add(last_word).rotate_left(23).wrapping_add(first_word)
     }
 
-    /// Samples uniformly from `0..count`.
+    /// Samples uniformly from `0..count`: the result is the upper half of the 128-bit product of
+    /// `count` and a random 64-bit number.
     #[inline(always)]
     fn below(key: u64, count: u64) -> u64 {
         let product = u128::from(KeyedRng::first_output(key)) * u128::from(count);
-        if product as u64 > count.wrapping_neg() {
+        // The lower half of the product is the fraction that rounding down discards. If it is
+        // within `count` of 2^64, further random bits could carry into the upper half.
+        let may_be_biased = product as u64 > count.wrapping_neg();
+        if may_be_biased {
             return KeyedRng::below_slow(key, count);
         }
         (product >> 64) as u64
@@ -168,7 +177,8 @@ impl KeyedRng {
     /// Samples a duration uniformly from `range`, with microsecond resolution.
     #[inline(always)]
     pub fn span(self, identity: Identity, purpose: Purpose, range: &RangeInclusive<Span>) -> Span {
-        let (low, high) = (range.start().0, range.end().0);
+        let Span(low) = *range.start();
+        let Span(high) = *range.end();
         if low >= high {
             return Span(low);
         }
@@ -183,6 +193,7 @@ impl KeyedRng {
         let key = self.derive_seed(identity, purpose);
         match (range.end() - range.start()).checked_add(1) {
             Some(count) => range.start() + KeyedRng::below(key, count),
+            // The range covers every `u64`.
             None => KeyedRng::first_output(key),
         }
     }

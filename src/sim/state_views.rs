@@ -90,10 +90,11 @@ pub struct WorldSnapshot {
 impl WorldSnapshot {
     /// Returns the leader with the highest epoch among the nodes that are not down.
     pub(crate) fn leader(&self) -> Option<Address> {
-        let leads =
-            |node: &&NodeSnapshot| node.glance.role.leads() && node.life != ProcessState::Down;
-        let leaders = self.nodes.iter().filter(leads);
-        leaders.max_by_key(|node| node.glance.epoch).map(|node| node.address)
+        self.nodes
+            .iter()
+            .filter(|node| node.glance.role.leads() && node.life != ProcessState::Down)
+            .max_by_key(|node| node.glance.epoch)
+            .map(|node| node.address)
     }
 }
 

@@ -27,6 +27,11 @@ impl Instant {
     pub const fn since(self, earlier: Instant) -> Span {
         Span(self.0.saturating_sub(earlier.0))
     }
+
+    /// Returns the time `span` earlier, or the start of the run if that is later.
+    pub(crate) const fn saturating_sub(self, span: Span) -> Instant {
+        Instant(self.0.saturating_sub(span.0))
+    }
 }
 
 impl Span {
@@ -58,52 +63,72 @@ impl Span {
     /// # Errors
     /// Fails if the text is not a valid duration. The message describes the expected format.
     pub fn parse(text: &str) -> Result<Span, String> {
-        let wrong = || {
-            let point = if text.contains(',') { ", with `.` as the decimal separator" } else { "" };
-            format!(
-                "`{text}` isn't a duration; expected a number and a unit, such as \"150ms\" \
-                 (us, ms, s, m, h){point}"
-            )
-        };
-        let mut rest = text.trim();
-        let mut micros = 0_u64;
+        let mut unparsed = text.trim();
+        let mut total_micros = 0_u64;
         loop {
-            let (part, after) = parse_part(rest).ok_or_else(wrong)?;
-            micros = micros.checked_add(part).ok_or_else(wrong)?;
-            rest = after.trim_start();
-            if rest.is_empty() {
+            let (micros, remainder) = parse_part(unparsed).ok_or_else(|| duration_error(text))?;
+            total_micros = total_micros.checked_add(micros).ok_or_else(|| duration_error(text))?;
+            unparsed = remainder.trim_start();
+            if unparsed.is_empty() {
                 break;
             }
         }
-        if micros > Span::LONGEST.0 { Err(wrong()) } else { Ok(Span(micros)) }
+        if total_micros > Span::LONGEST.0 {
+            return Err(duration_error(text));
+        }
+        Ok(Span(total_micros))
     }
 
     /// The longest duration allowed in a file: 1,000 hours, so that sums never overflow.
     pub const LONGEST: Span = Span(3_600_000_000_000);
 }
 
+fn duration_error(text: &str) -> String {
+    let comma_hint = if text.contains(',') { ", with `.` as the decimal separator" } else { "" };
+    format!(
+        "`{text}` isn't a duration; expected a number and a unit, such as \"150ms\" \
+         (us, ms, s, m, h){comma_hint}"
+    )
+}
+
 /// Parses one number and its unit. Returns the value in microseconds and the remaining text.
 fn parse_part(text: &str) -> Option<(u64, &str)> {
-    let (number, rest) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.')?);
-    let rest = rest.trim_start();
-    let (unit, rest) = rest.split_at(rest.find(|c: char| !c.is_alphabetic()).unwrap_or(rest.len()));
-    let scale: u64 = match unit.to_lowercase().as_str() {
+    let number_end = text.find(|c: char| !c.is_ascii_digit() && c != '.')?;
+    let number = &text[..number_end];
+    let after_number = text[number_end..].trim_start();
+    let unit_end = after_number.find(|c: char| !c.is_alphabetic()).unwrap_or(after_number.len());
+    let (unit, remainder) = after_number.split_at(unit_end);
+
+    let micros = parse_scaled(number, micros_per_unit(unit)?)?;
+    Some((micros, remainder))
+}
+
+fn micros_per_unit(unit: &str) -> Option<u64> {
+    match unit.to_lowercase().as_str() {
         // The micro sign and the Greek letter mu look alike, so accept both.
-        "us" | "\u{b5}s" | "\u{3bc}s" | "microsecond" | "microseconds" => 1,
-        "ms" | "msec" | "millisecond" | "milliseconds" => 1_000,
-        "s" | "sec" | "secs" | "second" | "seconds" => 1_000_000,
-        "m" | "min" | "mins" | "minute" | "minutes" => 60_000_000,
-        "h" | "hour" | "hours" => 3_600_000_000,
-        _ => return None,
-    };
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
-    let mut micros = whole.parse::<u64>().ok()?.checked_mul(scale)?;
-    let mut place = scale;
-    for digit in fraction.chars() {
-        place /= 10;
-        micros = micros.checked_add(u64::from(digit.to_digit(10)?) * place)?;
+        "us" | "\u{b5}s" | "\u{3bc}s" | "microsecond" | "microseconds" => Some(1),
+        "ms" | "msec" | "millisecond" | "milliseconds" => Some(1_000),
+        "s" | "sec" | "secs" | "second" | "seconds" => Some(1_000_000),
+        "m" | "min" | "mins" | "minute" | "minutes" => Some(60_000_000),
+        "h" | "hour" | "hours" => Some(3_600_000_000),
+        _ => None,
     }
-    (!fraction.is_empty()).then_some((micros, rest))
+}
+
+/// Parses a decimal number such as `1.5`, and multiplies it by `scale` in integer arithmetic.
+fn parse_scaled(number: &str, scale: u64) -> Option<u64> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
+    if fraction.is_empty() {
+        return None;
+    }
+
+    let mut total = whole.parse::<u64>().ok()?.checked_mul(scale)?;
+    let mut digit_weight = scale;
+    for digit in fraction.chars() {
+        digit_weight /= 10;
+        total = total.checked_add(u64::from(digit.to_digit(10)?) * digit_weight)?;
+    }
+    Some(total)
 }
 
 /// Accepted range separators. Some editors replace `..` with an ellipsis character.
@@ -115,14 +140,19 @@ const RANGE_SEPARATORS: [&str; 6] = ["..=", "..", "\u{2026}", "\u{2013}", "-", "
 /// # Errors
 /// Fails if either end is not a valid duration or the range is reversed.
 pub fn parse_range(text: &str) -> Result<RangeInclusive<Span>, String> {
-    let Some((low, high)) = RANGE_SEPARATORS.iter().find_map(|between| text.split_once(between))
-    else {
+    let ends = RANGE_SEPARATORS.iter().find_map(|separator| text.split_once(separator));
+    let Some((low_text, high_text)) = ends else {
         return Span::parse(text).map(|span| span..=span);
     };
-    let unit = high.trim_start_matches(|c: char| !c.is_alphabetic());
-    let has_unit = low.contains(char::is_alphabetic);
-    let low = Span::parse(&if has_unit { low.to_owned() } else { format!("{low}{unit}") })?;
-    let high = Span::parse(high)?;
+
+    let low_has_unit = low_text.contains(char::is_alphabetic);
+    let low = if low_has_unit {
+        Span::parse(low_text)?
+    } else {
+        let unit = high_text.trim_start_matches(|c: char| !c.is_alphabetic());
+        Span::parse(&format!("{low_text}{unit}"))?
+    };
+    let high = Span::parse(high_text)?;
     if low > high {
         return Err(format!("the range `{text}` is reversed; expected the shorter duration first"));
     }
@@ -151,16 +181,19 @@ impl Rate {
     /// Fails if `share` is out of range.
     pub fn from_share(share: f64) -> Result<Rate, String> {
         if (0.0..=1.0).contains(&share) {
-            Ok(Rate(libm::round(share * 1e6) as u32))
-        } else {
-            // Just above 1, the value is more likely a percentage over 100 than a missing `%`.
-            let meant = if (2.0..=100.0).contains(&share) { share } else { 5.0 };
-            Err(format!(
-                "`{share}` isn't a fraction; expected a number from 0.0 to 1.0 (at most 100%), \
-                 such as {} for {meant}%",
-                libm::round(meant * 1e6) / 1e8
-            ))
+            return Ok(Rate(libm::round(share * 1e6) as u32));
         }
+
+        // A value from 2 to 100 is probably a percentage that lacks its `%`, so show how to write
+        // that one as a fraction. Otherwise use 5% as the example. That includes values just above
+        // 1, which are more likely percentages over 100.
+        let example_percent = if (2.0..=100.0).contains(&share) { share } else { 5.0 };
+        // Divide by 100, rounding to eight decimals so that no floating-point noise is printed.
+        let example_fraction = libm::round(example_percent * 1e6) / 1e8;
+        Err(format!(
+            "`{share}` isn't a fraction; expected a number from 0.0 to 1.0 (at most 100%), \
+             such as {example_fraction} for {example_percent}%"
+        ))
     }
 }
 

@@ -2,8 +2,10 @@
 //!
 //! The world does not own its records. It emits them to a `TraceSink`, which retains as much as its
 //! owner configured. Event IDs are the same at every trace level.
+//!
+//! Each `Record` lists the earlier records that caused it, so a failure can be followed back to a
+//! fault: a timer fired for lack of a message, which was dropped because a link was cut.
 
-use super::protocol::decisions::Decision;
 use std::fmt;
 use std::sync::Arc;
 
@@ -14,6 +16,7 @@ use super::client::ClientReport;
 use super::injection::fault_primitive::{CorruptionSite, FaultId, FaultPrimitive};
 use super::model::node_runtime_state::ProcessState;
 use super::protocol::MessageSummary;
+use super::protocol::decisions::Decision;
 use super::protocol::service_events::CallEvent;
 use super::protocol::trace_events::ProtocolEvent;
 use super::time::Instant;
@@ -78,7 +81,8 @@ pub enum DropReason {
     LinkDown,
 }
 
-/// One half of a call between services, with the other party and the number that pairs the halves.
+/// The request or the response of a call between services. Each holds the callee's address and the
+/// call's number, which matches a response to its request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CallLeg {
     Request(Address, u64),
@@ -86,7 +90,16 @@ pub(crate) enum CallLeg {
 }
 
 impl EventKind {
-    /// Reads the sending of a request or the arrival of a response, in a service graph.
+    /// Creates the event that records that a primitive of `fault` was applied.
+    pub(crate) const fn primitive_applied(
+        fault: FaultId,
+        primitive: Arc<FaultPrimitive>,
+    ) -> EventKind {
+        EventKind::Pulled { fault, lever: primitive }
+    }
+
+    /// Returns the leg of a call if this event sends a request or delivers a response. Meaningful
+    /// only if the nodes are services, whose messages have the call's number as their first field.
     pub(crate) fn call_leg(&self) -> Option<CallLeg> {
         use super::MessageClass::{Reply, Request};
         match self {
@@ -222,16 +235,18 @@ pub struct TraceSink {
 
 impl TraceSink {
     /// Creates an empty sink with the given trace level.
-    pub fn new(keep: TraceLevel) -> TraceSink {
-        TraceSink { keep, records: Vec::new() }
+    pub fn new(level: TraceLevel) -> TraceSink {
+        TraceSink { keep: level, records: Vec::new() }
     }
 }
 
 impl Record {
-    /// Returns who decided what, if this records a decision.
+    /// If this records a decision, returns the node or client that made it, and the decision.
     pub(crate) const fn decision(&self) -> Option<(Address, Decision)> {
         match (self.who, &self.what) {
-            (Some(who), EventKind::Call(CallEvent::Decision(decision))) => Some((who, *decision)),
+            (Some(decider), EventKind::Call(CallEvent::Decision(decision))) => {
+                Some((decider, *decision))
+            }
             _ => None,
         }
     }

@@ -57,7 +57,8 @@ impl<P: Protocol, C: Client> World<P, C> {
         World::without_rules(setup, &[], sink)
     }
 
-    /// Like `new`, but first turns these rules off, without leaving a record in the trace.
+    /// Like `new`, but first turns off the named rules of the protocol, without leaving a record in
+    /// the trace.
     pub(crate) fn without_rules(
         setup: Setup<P, C>,
         rules: &[&'static str],
@@ -70,7 +71,7 @@ impl<P: Protocol, C: Client> World<P, C> {
         for rule in rules {
             program.set_rule(rule, false);
         }
-        let parts = KernelSetup {
+        let kernel_setup = KernelSetup {
             node_count,
             program: Box::new(program),
             is_service_graph: P::SERVICES,
@@ -82,19 +83,20 @@ impl<P: Protocol, C: Client> World<P, C> {
             queueing: service,
             seed,
         };
-        World { kernel: Kernel::new(parts, sink), types: PhantomData }
+        World { kernel: Kernel::new(kernel_setup, sink), types: PhantomData }
     }
 
     /// Returns a node's protocol state, for tests and experiments that know the protocol's concrete
     /// type.
-    pub fn state(&self, who: Address) -> &P::State {
+    pub fn state(&self, node: Address) -> &P::State {
         let program: &dyn Any = &*self.kernel.program;
-        program.downcast_ref::<ProtocolHost<P>>().expect("it runs this protocol").state(who.index())
+        let host = program.downcast_ref::<ProtocolHost<P>>().expect("it runs this protocol");
+        host.state(node.index())
     }
 
     /// Returns the state of a client, for tests and experiments that know its concrete type.
-    pub fn client(&self, who: Address) -> &C {
-        let client: &dyn Any = &*self.kernel.client_hosts[who.index()].client;
+    pub fn client(&self, address: Address) -> &C {
+        let client: &dyn Any = &*self.kernel.client_hosts[address.index()].client;
         client.downcast_ref().expect("its clients are of this type")
     }
 
@@ -158,16 +160,16 @@ impl<P: Protocol, C: Client> Sim for World<P, C> {
         self.kernel.scene()
     }
 
-    fn inspect(&self, who: Address, rows: usize) -> Option<Inspection> {
-        self.kernel.inspect(who, rows)
+    fn inspect(&self, node: Address, rows: usize) -> Option<Inspection> {
+        self.kernel.inspect(node, rows)
     }
 
-    fn timers(&self, who: Address) -> Vec<RunningTimer> {
-        self.kernel.timers(who)
+    fn timers(&self, node: Address) -> Vec<RunningTimer> {
+        self.kernel.timers(node)
     }
 
-    fn pressure(&self, who: Address) -> Option<Utilisation> {
-        self.kernel.pressure(who)
+    fn pressure(&self, node: Address) -> Option<Utilisation> {
+        self.kernel.pressure(node)
     }
 
     fn fork(&self) -> Box<dyn Sim> {

@@ -3,8 +3,7 @@
 use super::health_monitor::Monitor;
 use super::register::RegisterClient;
 use super::service_users::Users;
-use crate::sim::Address;
-use crate::sim::{Client, ClientEvent, ClientOutbox};
+use crate::sim::{Address, Client, ClientEvent, ClientOutbox};
 
 /// A client or a monitor.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -43,6 +42,7 @@ impl Client for Actor {
         }
     }
 
+    /// Multiplies the request rate by `factor`. Monitors generate no load, so they ignore this.
     fn surge(&mut self, factor: u32, out: &mut ClientOutbox) {
         match self {
             Actor::Register(client) => client.surge(factor, out),
@@ -51,6 +51,7 @@ impl Client for Actor {
         }
     }
 
+    /// Sends `calls` extra requests at once. Monitors ignore this too.
     fn burst(&mut self, calls: u32, out: &mut ClientOutbox) {
         match self {
             Actor::Register(client) => client.burst(calls, out),
@@ -59,6 +60,8 @@ impl Client for Actor {
         }
     }
 
+    /// Sends the one request that a script asks for. Only a register client can be given an
+    /// operation, key and node. Users send one of their ordinary requests instead.
     fn request(&mut self, writes: bool, key: u64, to: Address, out: &mut ClientOutbox) {
         match self {
             Actor::Register(client) => client.request(writes, key, to, out),

@@ -6,13 +6,21 @@
 //! The baseline excludes a node's samples from the moment that they look anomalous until the node
 //! looks normal again, so a lasting failure is not mistaken for normal behaviour. However, a
 //! failure that is present from the start of the run enters the baseline and can go undetected.
+//!
+//! A *sample* is a client's report of one attempt. One baseline serves all nodes, and comes from
+//! the older samples:
+//!
+//! ```text
+//! 12 s ago                              2 s ago                   now
+//!    |-------- baseline (all nodes) -------|-- recent (per node) --|
+//! ```
 
 use std::collections::VecDeque;
 
 use crate::sim::{Instant, Sample, Span};
 
 /// Length of the window of recent request samples that is compared with the baseline.
-pub const LATELY: Span = Span::secs(2);
+pub const RECENT_WINDOW: Span = Span::secs(2);
 /// Request samples older than this are not used for the baseline.
 pub const BASELINE_AGE_MAX: Span = Span::secs(12);
 /// Minimum number of samples needed to compute a baseline, or to compare a node with it.
@@ -41,12 +49,44 @@ struct NodeHealth {
     evaluated_at: Instant,
 }
 
+impl NodeHealth {
+    /// Counts one evaluation, and changes the status after `streak_threshold` equal ones in a row.
+    fn record_evaluation(&mut self, is_anomalous: bool, streak_threshold: u16) {
+        let streak = if is_anomalous {
+            self.normal_streak = 0;
+            self.anomalous_streak = self.anomalous_streak.saturating_add(1);
+            self.anomalous_streak
+        } else {
+            self.anomalous_streak = 0;
+            self.normal_streak = self.normal_streak.saturating_add(1);
+            self.normal_streak
+        };
+        if streak >= streak_threshold {
+            self.is_unhealthy = is_anomalous;
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct ReceivedSample {
+    at: Instant,
+    sample: Sample,
+    /// Whether the sample may enter the baseline.
+    is_normal: bool,
+}
+
+/// The number of recent attempts at one node, and how many of them failed or were slow.
+#[derive(Clone, Copy, Default)]
+struct AttemptCounts {
+    total: usize,
+    bad: usize,
+}
+
 /// Detects unhealthy nodes from the outcomes and latencies that clients report for their requests.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Anomaly {
-    /// The request samples that clients reported, oldest first, as (arrival time, sample, whether
-    /// the sample may enter the baseline).
-    samples: VecDeque<(Instant, Sample, bool)>,
+    /// The request samples that clients reported, oldest first.
+    samples: VecDeque<ReceivedSample>,
     nodes: Vec<NodeHealth>,
     /// Consecutive evaluations needed to change a node's status.
     streak_threshold: u16,
@@ -78,52 +118,85 @@ impl Anomaly {
         if self.samples.len() >= SAMPLES_MAX {
             self.samples.pop_front();
         }
-        // A node that is readmitted after probation is still in its anomalous streak.
+        // Keep a suspect node's samples out of the baseline. The streak matters as well as the
+        // status: `PROBATION` resets only the status, without evidence that the node has recovered.
         let is_normal = !health.is_unhealthy && health.anomalous_streak == 0;
-        self.samples.push_back((now, sample, is_normal));
+        self.samples.push_back(ReceivedSample { at: now, sample, is_normal });
     }
 
     /// Compares each node's recent samples with the baseline and updates its status.
     pub fn evaluate(&mut self, now: Instant) {
-        while self.samples.front().is_some_and(|(at, ..)| now.since(*at) > BASELINE_AGE_MAX) {
+        while self.samples.front().is_some_and(|oldest| now.since(oldest.at) > BASELINE_AGE_MAX) {
             self.samples.pop_front();
         }
-        let recent = self.samples.partition_point(|(at, ..)| now.since(*at) > LATELY);
-        let usual = compute_baseline(self.samples.range(..recent).filter(|s| s.2).map(|s| &s.1));
-        let mut counts = vec![(0, 0); self.nodes.len()];
-        for (_, sample, _) in self.samples.range(recent..) {
-            let Some(count) = node_index(*sample).and_then(|index| counts.get_mut(index)) else {
-                continue;
-            };
-            let slow = usual.slow_threshold.is_some_and(|slow| sample.took > slow);
-            count.0 += 1;
-            count.1 += usize::from(!sample.answered || slow);
-        }
-        for (health, (all, bad)) in self.nodes.iter_mut().zip(counts) {
-            if all < SAMPLES_MIN {
-                if now.since(health.evaluated_at) > PROBATION {
-                    health.is_unhealthy = false;
-                }
-                continue;
-            }
-            health.evaluated_at = now;
-            let odd = bad * 100 > all * (usual.bad_percent + ANOMALY_MARGIN_PERCENT);
-            let (up, down) = if odd {
-                (&mut health.anomalous_streak, &mut health.normal_streak)
-            } else {
-                (&mut health.normal_streak, &mut health.anomalous_streak)
-            };
-            (*up, *down) = (up.saturating_add(1), 0);
-            if *up >= self.streak_threshold {
-                health.is_unhealthy = odd;
+        let first_recent =
+            self.samples.partition_point(|received| now.since(received.at) > RECENT_WINDOW);
+        let baseline = self.baseline(first_recent);
+        let counts = self.count_recent_attempts(first_recent, &baseline);
+
+        let max_bad_percent = baseline.bad_percent + ANOMALY_MARGIN_PERCENT;
+        for (health, attempts) in self.nodes.iter_mut().zip(counts) {
+            if attempts.total >= SAMPLES_MIN {
+                health.evaluated_at = now;
+                // This is `bad / total > max_bad_percent / 100`, without the divisions.
+                let is_anomalous = attempts.bad * 100 > attempts.total * max_bad_percent;
+                health.record_evaluation(is_anomalous, self.streak_threshold);
+            } else if now.since(health.evaluated_at) > PROBATION {
+                health.is_unhealthy = false;
             }
         }
-        // The samples that revealed an anomaly were recorded before it was known. Even a few of
-        // them would raise the baseline's 99th percentile enough to hide it.
-        for (_, sample, is_normal) in self.samples.range_mut(recent..) {
-            let health = node_index(*sample).and_then(|index| self.nodes.get(index));
-            *is_normal &= health.is_some_and(|health| health.anomalous_streak == 0);
+
+        // Exclude an anomalous node's recent samples from future baselines. They were recorded as
+        // normal before the anomaly was known, and even a few of them would raise the 99th
+        // percentile enough to hide it.
+        for received in self.samples.range_mut(first_recent..) {
+            let health = node_index(received.sample).and_then(|index| self.nodes.get(index));
+            received.is_normal &= health.is_some_and(|health| health.anomalous_streak == 0);
         }
+    }
+
+    /// Computes the baseline from the normal samples before index `first_recent`.
+    fn baseline(&self, first_recent: usize) -> Baseline {
+        let mut total = 0;
+        let mut latencies = Vec::new();
+        for received in self.samples.range(..first_recent).filter(|received| received.is_normal) {
+            total += 1;
+            if received.sample.answered {
+                latencies.push(received.sample.took);
+            }
+        }
+        if total < SAMPLES_MIN || latencies.is_empty() {
+            return Baseline { bad_percent: 0, slow_threshold: None };
+        }
+
+        latencies.sort_unstable();
+        // The nearest-rank percentile: round the rank up, and subtract 1 for the index.
+        let percentile_latency =
+            latencies[(latencies.len() * LATENCY_PERCENTILE).div_ceil(100) - 1];
+        let failed = total - latencies.len();
+        Baseline {
+            bad_percent: failed * 100 / total,
+            slow_threshold: Some(Span(percentile_latency.0 * SLOW_LATENCY_FACTOR)),
+        }
+    }
+
+    /// Counts each node's attempts in the samples from index `first_recent` on.
+    fn count_recent_attempts(
+        &self,
+        first_recent: usize,
+        baseline: &Baseline,
+    ) -> Vec<AttemptCounts> {
+        let mut counts = vec![AttemptCounts::default(); self.nodes.len()];
+        for &ReceivedSample { sample, .. } in self.samples.range(first_recent..) {
+            let Some(index) = node_index(sample) else { continue };
+            let Some(attempts) = counts.get_mut(index) else { continue };
+            attempts.total += 1;
+            let is_slow = baseline.slow_threshold.is_some_and(|threshold| sample.took > threshold);
+            if !sample.answered || is_slow {
+                attempts.bad += 1;
+            }
+        }
+        counts
     }
 
     /// Returns whether the node at `index` is considered unhealthy.
@@ -134,23 +207,6 @@ impl Anomaly {
 
 fn node_index(sample: Sample) -> Option<usize> {
     usize::from(sample.node.node()?).checked_sub(1)
-}
-
-fn compute_baseline<'a>(samples: impl Iterator<Item = &'a Sample>) -> Baseline {
-    let (mut all, mut took) = (0, Vec::new());
-    for sample in samples {
-        all += 1;
-        if sample.answered {
-            took.push(sample.took);
-        }
-    }
-    if all < SAMPLES_MIN || took.is_empty() {
-        return Baseline { bad_percent: 0, slow_threshold: None };
-    }
-    took.sort_unstable();
-    let percentile_latency = took[(took.len() * LATENCY_PERCENTILE).div_ceil(100) - 1];
-    let bad_percent = (all - took.len()) * 100 / all;
-    Baseline { bad_percent, slow_threshold: Some(Span(percentile_latency.0 * SLOW_LATENCY_FACTOR)) }
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Endpoint selection for clients: sticky or round robin, with ejection of unhealthy nodes.
+//!
+//! A client calls `choose` for each attempt. With sticky routing, it then reports what happened:
+//! `prefer` for a result, `follow` for a redirect and `leave` for a failure. *Ejection* means
+//! skipping the nodes that a monitor has reported as unhealthy.
 
 use serde::{Deserialize, Serialize};
 
@@ -57,7 +61,8 @@ impl Rotation {
     /// Makes `first` the node for the next attempt, and the starting point of any later search for
     /// a responsive node.
     pub fn begin(&mut self, first: Address) {
-        (self.next, self.search_position) = (first, first);
+        self.next = first;
+        self.search_position = first;
     }
 
     /// Returns the node for the next attempt. If the preferred node was skipped for being
@@ -66,26 +71,40 @@ impl Rotation {
     /// If more than half of the nodes are reported as unhealthy, none is skipped: the monitor is
     /// probably wrong, and the remaining nodes could not handle the load.
     pub fn choose(&mut self, now: Instant) -> (Address, Option<Address>) {
-        let wanted = self.next;
-        let mut chosen = wanted;
-        if self.ejects_unhealthy && !self.unhealthy.is_empty() {
-            self.unhealthy.retain(|_, until| *until > now);
-            if self.unhealthy.len() * 2 <= usize::from(self.node_count) {
-                while self.unhealthy.contains_key(&chosen) {
-                    chosen = next_node(chosen, self.node_count);
-                }
-            }
-        }
-        if self.policy == EndpointPolicy::InTurn {
+        let preferred = self.next;
+        let chosen = self.skip_ejected(preferred, now);
+        if !self.is_sticky() {
             self.next = next_node(chosen, self.node_count);
         }
-        (chosen, (chosen != wanted).then_some(wanted))
+        let skipped = (chosen != preferred).then_some(preferred);
+        (chosen, skipped)
+    }
+
+    /// Returns the first node, starting at `node`, that is not ejected.
+    fn skip_ejected(&mut self, mut node: Address, now: Instant) -> Address {
+        if !self.ejects_unhealthy || self.unhealthy.is_empty() {
+            return node;
+        }
+        self.unhealthy.retain(|_, expires_at| *expires_at > now);
+        let are_most_unhealthy = self.unhealthy.len() * 2 > usize::from(self.node_count);
+        if are_most_unhealthy {
+            return node;
+        }
+
+        while self.unhealthy.contains_key(&node) {
+            node = next_node(node, self.node_count);
+        }
+        node
+    }
+
+    fn is_sticky(&self) -> bool {
+        self.policy == EndpointPolicy::Favourite
     }
 
     /// Makes `node`, which has just responded, the client's preferred node. Does nothing unless
     /// routing is sticky.
     pub fn prefer(&mut self, node: Address) {
-        if self.policy == EndpointPolicy::Favourite {
+        if self.is_sticky() {
             self.begin(node);
         }
     }
@@ -93,19 +112,19 @@ impl Rotation {
     /// Makes `node`, the target of a redirect, the client's preferred node. Does nothing unless
     /// routing is sticky.
     pub fn follow(&mut self, node: Address) {
-        if self.policy == EndpointPolicy::Favourite {
+        if self.is_sticky() {
             self.next = node;
         }
     }
 
     /// Makes the client move on from `node`, which failed to respond. Does nothing unless routing
-    /// is sticky (the client keeps using one node).
+    /// is sticky. If several requests fail at `node`, only the first failure moves the client on.
     ///
-    /// If another node redirected the client to `node`, the client does not return to that other
-    /// node. It may be partitioned, and would then keep redirecting to its old leader. If several
-    /// requests fail at `node`, only the first failure moves the client on.
+    /// The search continues after `search_position`, not after `node`. For example, if n2 redirects
+    /// the client to n1, which fails, the client tries n3 next. Going back to n2 could repeat
+    /// forever, because a partitioned n2 would keep redirecting to its old leader.
     pub fn leave(&mut self, node: Address) {
-        if self.policy == EndpointPolicy::Favourite && self.next == node {
+        if self.is_sticky() && self.next == node {
             self.begin(next_node(self.search_position, self.node_count));
         }
     }
@@ -113,7 +132,7 @@ impl Rotation {
     /// Applies a monitor's health report.
     pub fn hear(&mut self, health_message: HealthMessage, now: Instant) {
         match health_message {
-            HealthMessage::Ill(node, ttl) if node.node().is_some_and(|k| k <= self.node_count) => {
+            HealthMessage::Ill(node @ Address::Node(number), ttl) if number <= self.node_count => {
                 self.unhealthy.insert(node, now + ttl);
             }
             HealthMessage::Well(node) => {
@@ -135,8 +154,9 @@ impl Rotation {
 }
 
 /// Returns the next node, wrapping around after the last.
-pub(super) fn next_node(node: Address, nodes: u16) -> Address {
-    Address::Node(node.node().unwrap_or(0) % nodes.max(1) + 1)
+pub(super) fn next_node(node: Address, node_count: u16) -> Address {
+    // Nodes are numbered from 1, so the last is followed by `0 + 1`.
+    Address::Node(node.node().unwrap_or(0) % node_count.max(1) + 1)
 }
 
 #[cfg(test)]

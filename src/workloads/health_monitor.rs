@@ -7,14 +7,17 @@
 //!
 //! Every probe other than a ping is a mechanism that can be switched off. The monitor then only
 //! pings.
+//!
+//! In each interval (`ClientTimer::Next`), the monitor probes all nodes. After enough consecutive
+//! failures, it sends `HealthMessage::Ill` to the clients, which may then avoid that node.
 
 use serde::{Deserialize, Serialize};
 
 use super::detect_unhealthy_nodes::Anomaly;
-use super::register::value;
+use super::register::value as unique_value;
 use crate::sim::{
     Address, CallId, Client, ClientEvent, ClientOutbox, ClientReport, ClientTimer, HealthMessage,
-    Instant, Op, Outcome, Span,
+    Op, Outcome, Span,
 };
 
 /// Maximum number of monitors in a scenario.
@@ -128,11 +131,17 @@ enum ExpectedResponse {
     ReadBack(u64),
 }
 
+/// A probe that is in flight.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct PendingProbe {
+    serial: u32,
+    expected: ExpectedResponse,
+}
+
 /// A monitor's state for one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct ProbedNode {
-    /// Serial number and expected response of the probe in flight.
-    pending_probe: Option<(u32, ExpectedResponse)>,
+    pending_probe: Option<PendingProbe>,
     /// Number of consecutive failed probes of this node.
     consecutive_failures: u16,
     consecutive_successes: u16,
@@ -140,6 +149,29 @@ struct ProbedNode {
     fails_probes: bool,
     /// Whether the node was last reported as unhealthy, by probes or by anomaly detection.
     reported_unhealthy: bool,
+}
+
+impl ProbedNode {
+    /// Returns whether the probe with this serial number is in flight to the node.
+    fn awaits(&self, serial: u32) -> bool {
+        self.pending_probe.is_some_and(|probe| probe.serial == serial)
+    }
+
+    /// Counts a probe's result, and changes the status after `threshold` equal results in a row.
+    fn record_result(&mut self, has_passed: bool, threshold: u16) {
+        let streak = if has_passed {
+            self.consecutive_failures = 0;
+            self.consecutive_successes = self.consecutive_successes.saturating_add(1);
+            self.consecutive_successes
+        } else {
+            self.consecutive_successes = 0;
+            self.consecutive_failures = self.consecutive_failures.saturating_add(1);
+            self.consecutive_failures
+        };
+        if streak >= threshold {
+            self.fails_probes = !has_passed;
+        }
+    }
 }
 
 /// A health monitor, which periodically probes every node and reports unhealthy ones to the
@@ -208,39 +240,50 @@ impl Monitor {
     }
 
     fn send_probe(&mut self, index: usize, out: &mut ClientOutbox) {
+        let serial = self.next_serial();
+        let expected = match self.probe_kind() {
+            Probe::Ping | Probe::Anomaly => ExpectedResponse::Pong,
+            Probe::Deep => ExpectedResponse::Any,
+            Probe::Synthetic => {
+                let Address::Monitor(number) = self.me else { return };
+                ExpectedResponse::WriteAck(unique_value(WRITER_ID_OFFSET + number, serial))
+            }
+        };
+        self.send_and_await(index, PendingProbe { serial, expected }, out);
+    }
+
+    fn next_serial(&mut self) -> u32 {
         // A run ends long before 2^32 probes, so the counter never saturates and serial numbers
         // stay unique.
         self.serial = self.serial.saturating_add(1);
-        let (serial, to) = (self.serial, node_address(index));
-        let expected = match self.probe_kind() {
-            Probe::Ping | Probe::Anomaly => {
-                out.say(to, HealthMessage::Ping(serial));
-                ExpectedResponse::Pong
-            }
-            Probe::Deep => {
-                self.send_request(serial, index, Op::Read { key: self.probe_key(index) }, out);
-                ExpectedResponse::Any
-            }
-            Probe::Synthetic => {
-                let Address::Monitor(number) = self.me else { return };
-                let written = value(WRITER_ID_OFFSET + number, serial);
-                self.send_request(
-                    serial,
-                    index,
-                    Op::Write { key: self.probe_key(index), value: written },
-                    out,
-                );
-                ExpectedResponse::WriteAck(written)
-            }
-        };
-        self.nodes[index].pending_probe = Some((serial, expected));
+        self.serial
+    }
+
+    /// Sends a probe's request or ping to the node at `index`, and starts its timeout.
+    fn send_and_await(&mut self, index: usize, probe: PendingProbe, out: &mut ClientOutbox) {
+        let serial = probe.serial;
+        if let Some(op) = self.probe_op(index, probe.expected) {
+            let call = CallId { client: self.me, serial, attempt: 1 };
+            out.note(ClientReport::Called { call, op });
+            out.call(node_address(index), call, op);
+        } else {
+            out.say(node_address(index), HealthMessage::Ping(serial));
+        }
+        self.nodes[index].pending_probe = Some(probe);
         out.arm(ClientTimer::Probe { serial }, self.spec.timeout..=self.spec.timeout);
     }
 
-    fn send_request(&self, serial: u32, index: usize, op: Op, out: &mut ClientOutbox) {
-        let call = CallId { client: self.me, serial, attempt: 1 };
-        out.note(ClientReport::Called { call, op });
-        out.call(node_address(index), call, op);
+    /// Returns the operation that gets the expected response, or `None` for a ping.
+    fn probe_op(&self, index: usize, expected: ExpectedResponse) -> Option<Op> {
+        match expected {
+            ExpectedResponse::Pong => None,
+            ExpectedResponse::WriteAck(value) => {
+                Some(Op::Write { key: self.probe_key(index), value })
+            }
+            ExpectedResponse::Any | ExpectedResponse::ReadBack(_) => {
+                Some(Op::Read { key: self.probe_key(index) })
+            }
+        }
     }
 
     /// Returns the key reserved for this monitor's probes of this node.
@@ -256,101 +299,86 @@ impl Monitor {
         out: &mut ClientOutbox,
     ) {
         let Some(index) = self.probed_node_index(from, call.serial) else { return };
-        let Some((serial, expected)) = self.nodes[index].pending_probe else { return };
-        let op = match expected {
-            ExpectedResponse::WriteAck(value) => Op::Write { key: self.probe_key(index), value },
-            ExpectedResponse::Pong => return,
-            ExpectedResponse::Any | ExpectedResponse::ReadBack(_) => {
-                Op::Read { key: self.probe_key(index) }
-            }
-        };
+        let Some(probe) = self.nodes[index].pending_probe else { return };
+        let Some(op) = self.probe_op(index, probe.expected) else { return };
         out.note(ClientReport::Returned { call, op, outcome });
-        let is_healthy = match (expected, outcome) {
-            _ if self.probes_services && !out.has_rules_of_0_7 => outcome.failure().is_none(),
+
+        // A service stores no value to read back, so any response other than an error passes. In
+        // recordings up to release 0.7.0, a service was probed like a key-value store.
+        if self.probes_services && !out.has_rules_of_0_7 {
+            return self.finish_probe(index, outcome.failure().is_none(), out);
+        }
+        let has_passed = match (probe.expected, outcome) {
+            // A deep check accepts any response. A redirect passes every probe, because a healthy
+            // node that is not the leader responds with one.
             (ExpectedResponse::Any, _) | (_, Outcome::Redirect(_)) => true,
+            // A synthetic probe's write has succeeded, so go on to its read.
             (ExpectedResponse::WriteAck(value), Outcome::Written) => {
-                // The write succeeded, so read the value back. The read gets its own serial number
-                // and a new timeout.
-                out.disarm(ClientTimer::Probe { serial });
-                self.serial = self.serial.saturating_add(1);
-                let serial = self.serial;
-                self.send_request(serial, index, Op::Read { key: self.probe_key(index) }, out);
-                self.nodes[index].pending_probe = Some((serial, ExpectedResponse::ReadBack(value)));
-                out.arm(ClientTimer::Probe { serial }, self.spec.timeout..=self.spec.timeout);
-                return;
+                out.disarm(ClientTimer::Probe { serial: probe.serial });
+                return self.read_back(index, value, out);
             }
-            (ExpectedResponse::ReadBack(value), Outcome::Read(found)) => found == Some(value),
+            (ExpectedResponse::ReadBack(written), Outcome::Read(read)) => read == Some(written),
             _ => false,
         };
-        self.finish_probe(index, is_healthy, out);
+        self.finish_probe(index, has_passed, out);
+    }
+
+    /// Reads the value that a probe has written. The read gets its own serial number and timeout.
+    fn read_back(&mut self, index: usize, value: u64, out: &mut ClientOutbox) {
+        let serial = self.next_serial();
+        let expected = ExpectedResponse::ReadBack(value);
+        self.send_and_await(index, PendingProbe { serial, expected }, out);
     }
 
     /// Returns the index of node `from` if probe `serial` is in flight to it.
     fn probed_node_index(&self, from: Address, serial: u32) -> Option<usize> {
         let index = usize::from(from.node()?).checked_sub(1)?;
-        let probing = self.nodes.get(index)?.pending_probe?;
-        (probing.0 == serial).then_some(index)
+        self.nodes.get(index)?.awaits(serial).then_some(index)
     }
 
     fn on_timeout(&mut self, serial: u32, out: &mut ClientOutbox) {
-        let under_way =
-            |watched: &ProbedNode| watched.pending_probe.is_some_and(|(s, _)| s == serial);
-        let Some(index) = self.nodes.iter().position(under_way) else { return };
-        let op = match self.nodes[index].pending_probe {
-            Some((_, ExpectedResponse::WriteAck(value))) => {
-                Some(Op::Write { key: self.probe_key(index), value })
-            }
-            Some((_, ExpectedResponse::Any | ExpectedResponse::ReadBack(_))) => {
-                Some(Op::Read { key: self.probe_key(index) })
-            }
-            Some((_, ExpectedResponse::Pong)) | None => None,
-        };
-        if let Some(op) = op {
+        let Some(index) = self.nodes.iter().position(|node| node.awaits(serial)) else { return };
+        if let Some(probe) = self.nodes[index].pending_probe
+            && let Some(op) = self.probe_op(index, probe.expected)
+        {
             let call = CallId { client: self.me, serial, attempt: 1 };
             out.note(ClientReport::GaveUp { call, op });
         }
-        self.finish_probe(index, false, out);
+        let has_passed = false;
+        self.finish_probe(index, has_passed, out);
     }
 
     /// Records the result of a probe and updates the node's status.
-    fn finish_probe(&mut self, index: usize, is_healthy: bool, out: &mut ClientOutbox) {
-        let watched = &mut self.nodes[index];
-        if let Some((serial, _)) = watched.pending_probe.take() {
-            out.disarm(ClientTimer::Probe { serial });
+    fn finish_probe(&mut self, index: usize, has_passed: bool, out: &mut ClientOutbox) {
+        let node = &mut self.nodes[index];
+        if let Some(probe) = node.pending_probe.take() {
+            out.disarm(ClientTimer::Probe { serial: probe.serial });
         }
-        let (up, down) = if is_healthy {
-            (&mut watched.consecutive_successes, &mut watched.consecutive_failures)
-        } else {
-            (&mut watched.consecutive_failures, &mut watched.consecutive_successes)
-        };
-        (*up, *down) = (up.saturating_add(1), 0);
-        if *up >= self.spec.misses {
-            watched.fails_probes = !is_healthy;
-        }
+        node.record_result(has_passed, self.spec.misses);
         self.update_status(index, out);
     }
 
     /// Reports the node's health if it has changed.
     fn update_status(&mut self, index: usize, out: &mut ClientOutbox) {
-        let is_anomalous =
-            self.probe_kind() == Probe::Anomaly && self.anomaly_detector.is_unhealthy(index);
-        let is_unhealthy = self.nodes[index].fails_probes || is_anomalous;
-        if std::mem::replace(&mut self.nodes[index].reported_unhealthy, is_unhealthy)
-            != is_unhealthy
-        {
-            // `by` is the probe type that the trace credits with this health change. A monitor that
-            // uses anomaly detection also sends pings, so credit `Ping` if the pings failed.
-            let by = match self.probe_kind() {
-                Probe::Anomaly if self.nodes[index].fails_probes => Probe::Ping,
-                probe => probe,
-            };
-            out.note(ClientReport::Judged {
-                node: node_address(index),
-                healthy: !is_unhealthy,
-                by: by.word(),
-            });
-            self.broadcast_status(index, out);
+        let probe = self.probe_kind();
+        let is_anomalous = probe == Probe::Anomaly && self.anomaly_detector.is_unhealthy(index);
+        let node = &mut self.nodes[index];
+        let is_unhealthy = node.fails_probes || is_anomalous;
+        if node.reported_unhealthy == is_unhealthy {
+            return;
         }
+        node.reported_unhealthy = is_unhealthy;
+
+        // The trace credits one probe type with the change. A monitor that uses anomaly detection
+        // also sends pings, so credit `Ping` if the pings failed.
+        let credited =
+            if probe == Probe::Anomaly && node.fails_probes { Probe::Ping } else { probe };
+        out.note(ClientReport::Judged {
+            node: node_address(index),
+            healthy: !is_unhealthy,
+            by: credited.word(),
+        });
+        self.broadcast_status(index, out);
     }
 
     /// Sends the node's health status to all clients.
@@ -366,22 +394,19 @@ impl Monitor {
         }
     }
 
-    fn on_health_message(
-        &mut self,
-        from: Address,
-        health_message: HealthMessage,
-        now: Instant,
-        out: &mut ClientOutbox,
-    ) {
-        match health_message {
+    fn on_health_message(&mut self, from: Address, message: HealthMessage, out: &mut ClientOutbox) {
+        match message {
             HealthMessage::Pong(serial) => {
+                let ping = PendingProbe { serial, expected: ExpectedResponse::Pong };
                 if let Some(index) = self.probed_node_index(from, serial)
-                    && self.nodes[index].pending_probe == Some((serial, ExpectedResponse::Pong))
+                    && self.nodes[index].pending_probe == Some(ping)
                 {
-                    self.finish_probe(index, true, out);
+                    let has_passed = true;
+                    self.finish_probe(index, has_passed, out);
                 }
             }
-            HealthMessage::Saw(sample) => self.anomaly_detector.record_sample(now, sample),
+            // A client reports the outcome of one of its attempts.
+            HealthMessage::Saw(sample) => self.anomaly_detector.record_sample(out.now(), sample),
             HealthMessage::Ping(_) | HealthMessage::Ill(..) | HealthMessage::Well(_) => {}
         }
     }
@@ -394,8 +419,11 @@ const fn node_address(index: usize) -> Address {
 
 impl Client for Monitor {
     fn boot(&mut self, out: &mut ClientOutbox) {
-        let (probe, within) = (self.spec.probe.word(), self.spec.within());
-        out.note(ClientReport::Watches { probe, within });
+        // Record in the trace how this monitor probes, and its maximum detection time.
+        out.note(ClientReport::Watches {
+            probe: self.spec.probe.word(),
+            within: self.spec.within(),
+        });
         // Start at a random offset in the first interval, so that monitors are not synchronised.
         out.arm(ClientTimer::Next, Span::ZERO..=self.spec.every);
     }
@@ -408,21 +436,24 @@ impl Client for Monitor {
             ClientEvent::Answer { from, call, outcome } => {
                 self.on_response(from, call, outcome, out);
             }
-            ClientEvent::Heard { from, aside } => {
-                self.on_health_message(from, aside, out.now(), out);
+            ClientEvent::Heard { from, aside: message } => {
+                self.on_health_message(from, message, out);
             }
         }
     }
 
     fn set(&mut self, switch: &str, on: bool) -> bool {
-        let known = self.spec.probe.switch() == Some(switch);
-        if known {
-            self.uses_spec_probe = on;
+        if self.spec.probe.switch() != Some(switch) {
+            return false;
         }
-        known
+        self.uses_spec_probe = on;
+        true
     }
 
     fn switches(&self) -> Vec<(&'static str, bool)> {
-        self.spec.probe.switch().map(|switch| (switch, self.uses_spec_probe)).into_iter().collect()
+        match self.spec.probe.switch() {
+            Some(switch) => vec![(switch, self.uses_spec_probe)],
+            None => Vec::new(),
+        }
     }
 }

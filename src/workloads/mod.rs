@@ -2,9 +2,9 @@
 //!
 //! Each kind of client has its own module and is a step function over its own state. A client knows
 //! only what it sent and received. It knows nothing about faults, and leaves checking the responses
-//! to the oracles.
+//! to the oracles, which test a run against the system's guarantees.
 //!
-//! `WorkloadSpec` is released, so it cannot get another workload.
+//! `WorkloadSpec` is a public, exhaustive enum, so a new variant would break programs that use it.
 
 pub mod any_client;
 mod detect_unhealthy_nodes;

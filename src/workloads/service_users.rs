@@ -8,6 +8,12 @@
 //! balancer's health check. For each instance, the client records both the results of user requests
 //! and the results of health checks. If only the requests fail, that is a gray failure. If only the
 //! checks fail, it is a false alarm.
+//!
+//! A request is identified by its serial number. It makes *calls* to its dependencies, and each
+//! call consists of one or more *attempts*. `ClientTimer::Patience` is an attempt's timeout.
+//!
+//! A request passes through `start_request`, `advance` and `send_attempt`. After `on_response` or
+//! `on_attempt_failed`, it retries, advances to its next call, or ends.
 
 use std::collections::BTreeMap;
 
@@ -54,15 +60,59 @@ pub struct CalledService {
     pub breaker: Breaker,
 }
 
+impl CalledService {
+    fn balancer(&mut self) -> &mut LoadBalancer {
+        &mut self.copies
+    }
+
+    fn has_instance(&self, address: Address) -> bool {
+        self.copies.all().any(|instance| instance == address)
+    }
+
+    /// Samples how many calls one user request makes to this service.
+    fn sample_call_count(&self, out: &mut ClientOutbox) -> u32 {
+        let (guaranteed, extra_ppm) = self.times;
+        if extra_ppm == 0 {
+            return guaranteed;
+        }
+        let has_extra_call = out.draw(&(1..=1_000_000)) <= u64::from(extra_ppm);
+        if has_extra_call { guaranteed + 1 } else { guaranteed }
+    }
+
+    /// Selects an instance that the circuit breaker allows, other than `avoid` if possible.
+    fn select_instance(
+        &mut self,
+        avoid: Option<Address>,
+        out: &mut ClientOutbox,
+    ) -> Result<Permit, CallFailure> {
+        let now = out.now();
+        self.copies.select(avoid, &mut self.breaker, now, |count| out.draw(&(0..=count - 1)))
+    }
+}
+
 /// A user request that has neither completed nor been abandoned.
+///
+/// Three fields hold the state of its latest attempt. Each `mark_` method enters one state:
+///
+/// | State  | Meaning                              | `target`  | `permit` | `timeout_failure` |
+/// |--------|--------------------------------------|-----------|----------|-------------------|
+/// | sent   | Awaits a response or its timeout.    | `Some`    | `Some`   | `Some`            |
+/// | unsent | Could not be sent; fails on a timer. | `None`    | `None`   | `Some`            |
+/// | ended  | Has succeeded or failed.             | unchanged | `None`   | `None`            |
+///
+/// A failed attempt keeps its `target`, so that a late response is recognised and the retry can
+/// avoid that instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct OpenRequest {
     /// Index of the next service that the request will call.
     next_service: usize,
+    /// Number of calls to the current service that have not finished, including the current call.
     calls_left: u32,
     /// Number of attempts so far, across all calls that the request has made.
     attempt: u16,
+    /// Number of attempts of the current call.
     call_attempts: u16,
+    /// The instance that the latest attempt was sent to.
     target: Option<Address>,
     sent_at: Instant,
     /// The failure to report if the current attempt's timer expires. `None` once the attempt has
@@ -79,20 +129,51 @@ struct OpenRequest {
 }
 
 impl OpenRequest {
-    /// Ends the current attempt, and tells the balancer and the breaker. Returns `false` if it had
-    /// ended already, so that the request was waiting for a retry.
-    fn end_attempt(&mut self, service: &mut CalledService, ending: Ending, now: Instant) -> bool {
-        if let Some(permit) = self.permit.take() {
-            service.copies.finish_request(permit.node);
-            service.breaker.finish(permit, ending, now);
-        } else if let Some(instance) = self.target {
-            service.breaker.record_late(instance, ending, now);
-        }
-        self.timeout_failure.take().is_some()
+    /// Returns the index of the service that the request is calling.
+    const fn current_service(&self) -> usize {
+        self.next_service - 1
     }
 
+    /// Records that the attempt goes to the permit's instance, and how it fails on a timeout.
+    const fn mark_sent(&mut self, permit: Permit, timeout_failure: CallFailure) {
+        self.target = Some(permit.node);
+        self.permit = Some(permit);
+        self.timeout_failure = Some(timeout_failure);
+    }
+
+    /// Records that the attempt cannot be sent, and fails with `why` when its timer expires.
+    const fn mark_unsent(&mut self, why: CallFailure) {
+        self.target = None;
+        self.permit = None;
+        self.timeout_failure = Some(why);
+    }
+
+    /// Ends the current attempt, and tells the balancer and the breaker.
+    fn mark_ended(&mut self, service: &mut CalledService, ending: Ending, now: Instant) {
+        if let Some(permit) = self.permit.take() {
+            service.balancer().finish_request(permit.node);
+            service.breaker.finish(permit, ending, now);
+        } else if let Some(instance) = self.target {
+            // The attempt has timed out and returned its permit, so this result is late.
+            service.breaker.record_late(instance, ending, now);
+        }
+        self.timeout_failure = None;
+    }
+
+    /// Returns whether the latest attempt, sent or unsent, has yet to end.
+    const fn is_attempt_pending(&self) -> bool {
+        self.timeout_failure.is_some()
+    }
+
+    /// Returns whether the request is waiting to retry. Between events, that is the only reason
+    /// to have no pending attempt: otherwise the next call starts at once, or the request ends.
     const fn awaits_retry(&self) -> bool {
-        self.timeout_failure.is_none()
+        !self.is_attempt_pending()
+    }
+
+    /// Returns whether a response from `from` belongs to the latest attempt, ended or not.
+    fn is_latest_attempt(&self, call: CallId, from: Address) -> bool {
+        self.attempt == call.attempt && self.target == Some(from)
     }
 }
 
@@ -121,9 +202,8 @@ impl Users {
         dependencies: Vec<CalledService>,
         request_mix: Vec<(Op, u32)>,
     ) -> Users {
-        let me = Address::Client(number);
         Users {
-            me,
+            me: Address::Client(number),
             mean_interval,
             surge_interval: None,
             dependencies,
@@ -139,12 +219,13 @@ impl Users {
         if self.request_mix.is_empty() {
             return DEFAULT_OP;
         }
-        let mut left = out.draw(&(1..=1_000_000));
-        for (op, share) in &self.request_mix {
-            if left <= u64::from(*share) {
-                return *op;
+        let drawn = out.draw(&(1..=1_000_000));
+        let mut cumulative_share = 0;
+        for &(op, share) in &self.request_mix {
+            cumulative_share += u64::from(share);
+            if drawn <= cumulative_share {
+                return op;
             }
-            left -= u64::from(*share);
         }
         DEFAULT_OP
     }
@@ -175,65 +256,73 @@ impl Users {
 
     /// Makes the request's next call, or completes the request if no calls remain.
     fn advance(&mut self, serial: u32, out: &mut ClientOutbox) {
-        loop {
-            let me = self.me;
-            let Some(request) = self.open.get_mut(&serial) else { return };
-            if request.calls_left > 0 {
-                (request.call_attempts, request.target) = (0, None);
-                let retry = &mut self.dependencies[request.next_service - 1].retry;
-                retry.called();
-                request.deadline = retry.limits.deadline.map(|allowed| out.now() + allowed);
-                return self.send_attempt(serial, out);
-            }
+        let Some(request) = self.open.get_mut(&serial) else { return };
+        // Move on to the next service that this request calls at least once.
+        while request.calls_left == 0 {
             let Some(dependency) = self.dependencies.get(request.next_service) else {
-                let (attempt, outcome, op) = (request.attempt.max(1), request.outcome, request.op);
-                let call = CallId { client: me, serial, attempt };
-                self.open.remove(&serial);
-                return out.note(ClientReport::Returned { call, op, outcome });
+                return self.complete(serial, out);
             };
-            let (always, chance) = dependency.times;
-            let once_more = chance > 0 && out.draw(&(1..=1_000_000)) <= u64::from(chance);
-            request.calls_left = always + u32::from(once_more);
+            request.calls_left = dependency.sample_call_count(out);
             request.next_service += 1;
         }
+
+        let retry = &mut self.dependencies[request.current_service()].retry;
+        // Each new call adds tokens to the retry budget.
+        retry.called();
+        request.call_attempts = 0;
+        request.target = None;
+        request.deadline = retry.limits.deadline.map(|allowed| out.now() + allowed);
+        self.send_attempt(serial, out);
+    }
+
+    fn complete(&mut self, serial: u32, out: &mut ClientOutbox) {
+        let Some(request) = self.open.remove(&serial) else { return };
+        // Attempts are numbered from 1, even if the request happened to make no call.
+        let call = CallId { client: self.me, serial, attempt: request.attempt.max(1) };
+        out.note(ClientReport::Returned { call, op: request.op, outcome: request.outcome });
     }
 
     /// Sends an attempt to the next instance that the load balancer and circuit breaker allow.
     fn send_attempt(&mut self, serial: u32, out: &mut ClientOutbox) {
-        let (me, now) = (self.me, out.now());
         let Some(request) = self.open.get_mut(&serial) else { return };
-        let dependency = &mut self.dependencies[request.next_service - 1];
-        (request.attempt, request.call_attempts) =
-            (request.attempt.saturating_add(1), request.call_attempts + 1);
+        let dependency = &mut self.dependencies[request.current_service()];
+        let now = out.now();
+        request.attempt = request.attempt.saturating_add(1);
+        request.call_attempts += 1;
         request.sent_at = now;
-        let call = CallId { client: me, serial, attempt: request.attempt };
-        let before = request.target.take();
-        let left = request.deadline.map(|deadline| deadline.since(now));
-        let selected = if left == Some(Span::ZERO) {
+
+        let previous_target = request.target;
+        let time_left = request.deadline.map(|deadline| deadline.since(now));
+        let selected = if time_left == Some(Span::ZERO) {
             Err(CallFailure::Deadline)
         } else {
-            dependency
-                .copies
-                .select(before, (&mut dependency.breaker, now), |count| out.draw(&(0..=count - 1)))
+            dependency.select_instance(previous_target, out)
         };
         let timer = ClientTimer::Patience { serial };
-        request.permit = selected.ok();
-        let to = match selected {
-            Ok(permit) => permit.node,
+        let permit = match selected {
+            Ok(permit) => permit,
             Err(why) => {
-                request.timeout_failure = Some(why);
+                // The attempt cannot be sent. Fail it through its timer, after a short delay.
+                request.mark_unsent(why);
                 return out.arm(timer, NO_INSTANCE_DELAY..=NO_INSTANCE_DELAY);
             }
         };
-        let (timeout, expiry) = match left {
-            Some(left) if left < dependency.timeout => (left, CallFailure::Deadline),
+
+        let (timeout, failure) = match time_left {
+            Some(time_left) if time_left < dependency.timeout => (time_left, CallFailure::Deadline),
             _ => (dependency.timeout, CallFailure::Timeout),
         };
-        (request.target, request.timeout_failure) = (Some(to), Some(expiry));
+        request.mark_sent(permit, failure);
+
+        let to = permit.node;
+        let call = CallId { client: self.me, serial, attempt: request.attempt };
         if request.call_attempts > 1 {
             out.note(ClientReport::Retried { call, to });
         }
-        out.call(to, call, left.map_or(request.op, |_| request.op.with_deadline(now + timeout)));
+        // If the call has a deadline, tell the service when this attempt will time out.
+        let has_deadline = request.deadline.is_some();
+        let op = if has_deadline { request.op.with_deadline(now + timeout) } else { request.op };
+        out.call(to, call, op);
         out.arm(timer, timeout..=timeout);
     }
 
@@ -245,25 +334,33 @@ impl Users {
         out: &mut ClientOutbox,
     ) {
         let Some(request) = self.open.get_mut(&call.serial) else { return };
-        if request.attempt != call.attempt || request.target != Some(from) {
-            return; // The request has already ended.
+        if !request.is_latest_attempt(call, from) {
+            return; // The response is to an earlier attempt.
         }
-        // A late success still saves the retry, but an attempt fails only once.
-        if request.awaits_retry() && outcome.failure().is_some() && !out.has_rules_of_0_7 {
+        // This attempt may have timed out already. A late success still makes the retry
+        // unnecessary. A late failure is ignored, so that the attempt fails only once. In
+        // recordings up to release 0.7.0, it failed twice.
+        let is_late_failure = request.awaits_retry() && outcome.failure().is_some();
+        if is_late_failure && !out.has_rules_of_0_7 {
             return;
         }
+
         out.disarm(ClientTimer::Patience { serial: call.serial });
         if let Some(why) = outcome.failure() {
             return self.on_attempt_failed(call.serial, why, out);
         }
+
         let took = out.now().since(request.sent_at);
         out.note(ClientReport::Saw(Sample { node: from, took, answered: true }));
-        let dependency = &mut self.dependencies[request.next_service - 1];
-        request.end_attempt(dependency, Ending::Succeeded, out.now());
+        let dependency = &mut self.dependencies[request.current_service()];
+        request.mark_ended(dependency, Ending::Succeeded, out.now());
+        // `Written` means full success. Any other success is degraded or stale, and so is the
+        // request.
         if outcome != Outcome::Written {
             request.outcome = outcome;
         }
-        (request.calls_left, request.target) = (request.calls_left - 1, None);
+        request.calls_left -= 1;
+        request.target = None;
         self.advance(call.serial, out);
     }
 
@@ -271,53 +368,56 @@ impl Users {
     /// optional, or abandons the request.
     fn on_attempt_failed(&mut self, serial: u32, why: CallFailure, out: &mut ClientOutbox) {
         let Some(request) = self.open.get_mut(&serial) else { return };
-        let dependency = &mut self.dependencies[request.next_service - 1];
-        let service = dependency.copies.all().next().expect("a service has an instance");
-        if request.end_attempt(dependency, Ending::Failed, out.now()) {
+        let dependency = &mut self.dependencies[request.current_service()];
+        // The trace names a service by its first instance.
+        let service = dependency.balancer().all().next().expect("a service has an instance");
+        // Trace each attempt's failure only once.
+        if request.is_attempt_pending() {
             out.trace(CallEvent::Failed { service, instance: request.target, why });
         }
+        request.mark_ended(dependency, Ending::Failed, out.now());
         if let Some(node) = request.target {
             let took = out.now().since(request.sent_at);
             out.note(ClientReport::Saw(Sample { node, took, answered: false }));
         }
-        let left = request.deadline.map(|deadline| deadline.since(out.now()));
-        if let Some(wait) = dependency.retry.retry_delay(request.call_attempts, why, left) {
-            return out.arm(ClientTimer::Retry { serial }, wait);
+
+        let time_left = request.deadline.map(|deadline| deadline.since(out.now()));
+        if let Some(delay) = dependency.retry.retry_delay(request.call_attempts, why, time_left) {
+            return out.arm(ClientTimer::Retry { serial }, delay);
         }
         if dependency.optional {
             out.trace(CallEvent::Skipped { service });
-            (request.calls_left, request.outcome) = (request.calls_left - 1, Outcome::IN_PART);
+            request.calls_left -= 1;
+            request.outcome = Outcome::IN_PART;
             return self.advance(serial, out);
         }
-        let (call, op) = (CallId { client: self.me, serial, attempt: request.attempt }, request.op);
+
+        let call = CallId { client: self.me, serial, attempt: request.attempt };
+        out.note(ClientReport::GaveUp { call, op: request.op });
         self.open.remove(&serial);
-        out.note(ClientReport::GaveUp { call, op });
     }
 
     /// Handles a passed health check of an instance.
     fn on_check_passed(&mut self, instance: Address, out: &mut ClientOutbox) {
-        let Some(node) = instance.node() else { return };
-        for dependency in &mut self.dependencies {
-            if dependency.copies.all().any(|one| one == instance) {
-                let serial = u32::from(node);
-                out.arm(ClientTimer::Probe { serial }, dependency.within..=dependency.within);
-                if dependency.copies.join(instance) {
-                    out.note(ClientReport::Judged {
-                        node: instance,
-                        healthy: true,
-                        by: HEALTH_CHECK_NAME,
-                    });
-                }
+        let Some(node_number) = instance.node() else { return };
+        for dependency in self.services_of(instance) {
+            out.arm(health_timer(node_number), dependency.within..=dependency.within);
+            let was_unhealthy = dependency.balancer().join(instance);
+            if was_unhealthy {
+                out.note(ClientReport::Judged {
+                    node: instance,
+                    healthy: true,
+                    by: HEALTH_CHECK_NAME,
+                });
             }
         }
     }
 
     /// Takes an instance out of rotation because it has not passed a health check in time.
     fn on_check_expired(&mut self, instance: Address, out: &mut ClientOutbox) {
-        for dependency in &mut self.dependencies {
-            if dependency.copies.all().any(|one| one == instance)
-                && dependency.copies.leave(instance)
-            {
+        for dependency in self.services_of(instance) {
+            let was_in_rotation = dependency.balancer().leave(instance);
+            if was_in_rotation {
                 out.note(ClientReport::Judged {
                     node: instance,
                     healthy: false,
@@ -326,11 +426,58 @@ impl Users {
             }
         }
     }
+
+    /// Lists the dependencies that `instance` belongs to.
+    fn services_of(&mut self, instance: Address) -> impl Iterator<Item = &mut CalledService> {
+        self.dependencies.iter_mut().filter(move |dependency| dependency.has_instance(instance))
+    }
+
+    fn on_timer(&mut self, timer: ClientTimer, out: &mut ClientOutbox) {
+        match timer {
+            ClientTimer::Next => {
+                schedule_arrival(ClientTimer::Next, self.mean_interval, out);
+                self.serial = self.serial.saturating_add(1);
+                self.start_request(self.serial, out);
+            }
+            ClientTimer::Extra => {
+                if let Some(interval) = self.surge_interval {
+                    schedule_arrival(ClientTimer::Extra, interval, out);
+                    self.burst(1, out);
+                }
+            }
+            ClientTimer::Patience { serial } => {
+                let why = self.open.get(&serial).and_then(|request| request.timeout_failure);
+                self.on_attempt_failed(serial, why.unwrap_or(CallFailure::Timeout), out);
+            }
+            ClientTimer::Retry { serial } => {
+                // A late response may have moved the request on to its next call.
+                if self.open.get(&serial).is_some_and(OpenRequest::awaits_retry) {
+                    self.send_attempt(serial, out);
+                }
+            }
+            ClientTimer::Probe { serial } => {
+                self.on_check_expired(health_timer_instance(serial), out);
+            }
+            ClientTimer::Deadline { .. } => {}
+        }
+    }
 }
 
-/// Draws the time until the next request.
-fn next_arrival(gap: Span, out: &mut ClientOutbox) -> Span {
-    tail(out.draw(&(1..=TAIL_STEPS)), gap)
+/// Arms `timer` for the next request, after an exponentially distributed delay.
+fn schedule_arrival(timer: ClientTimer, mean_interval: Span, out: &mut ClientOutbox) {
+    let delay = tail(out.draw(&(1..=TAIL_STEPS)), mean_interval);
+    out.arm(timer, delay..=delay);
+}
+
+/// Returns the timer that fires if a node sends no health report in time. `Probe` has no field
+/// for a node, so its `serial` holds the node's number, not a request's.
+fn health_timer(node_number: u16) -> ClientTimer {
+    ClientTimer::Probe { serial: u32::from(node_number) }
+}
+
+/// Returns the instance that a `health_timer` watches, given the timer's `serial` field.
+const fn health_timer_instance(node_number: u32) -> Address {
+    Address::Node(node_number as u16)
 }
 
 impl Client for Users {
@@ -338,59 +485,31 @@ impl Client for Users {
         let within =
             self.dependencies.iter().map(|dependency| dependency.within).max().unwrap_or_default();
         out.note(ClientReport::Watches { probe: HEALTH_CHECK_NAME, within });
+
         for dependency in &mut self.dependencies {
             dependency.breaker.has_rules_of_0_7 = out.has_rules_of_0_7;
             // An instance is taken out of rotation if it sends no health report for `within`. Allow
             // twice that for its first report, which may come a whole check interval late.
-            let first = Span(dependency.within.0 * 2);
-            for serial in dependency.copies.all().filter_map(Address::node).map(u32::from) {
-                out.arm(ClientTimer::Probe { serial }, first..=first);
+            let timeout = Span(dependency.within.0 * 2);
+            for node_number in dependency.balancer().all().filter_map(Address::node) {
+                out.arm(health_timer(node_number), timeout..=timeout);
             }
         }
-        let first = next_arrival(self.mean_interval, out);
-        out.arm(ClientTimer::Next, first..=first);
+        schedule_arrival(ClientTimer::Next, self.mean_interval, out);
     }
 
     fn step(&mut self, event: ClientEvent, out: &mut ClientOutbox) {
         match event {
-            ClientEvent::Timeout(ClientTimer::Next) => {
-                let next = next_arrival(self.mean_interval, out);
-                out.arm(ClientTimer::Next, next..=next);
-                self.serial = self.serial.saturating_add(1);
-                self.start_request(self.serial, out);
-            }
-            ClientEvent::Timeout(ClientTimer::Extra) => {
-                if let Some(gap) = self.surge_interval {
-                    let next = next_arrival(gap, out);
-                    out.arm(ClientTimer::Extra, next..=next);
-                    self.burst(1, out);
-                }
-            }
-            ClientEvent::Timeout(ClientTimer::Patience { serial }) => {
-                let why = self.open.get(&serial).and_then(|request| request.timeout_failure);
-                self.on_attempt_failed(serial, why.unwrap_or(CallFailure::Timeout), out);
-            }
-            ClientEvent::Timeout(ClientTimer::Retry { serial }) => {
-                // A late response may have moved the request on to its next call.
-                if self.open.get(&serial).is_some_and(OpenRequest::awaits_retry) {
-                    self.send_attempt(serial, out);
-                }
-            }
-            ClientEvent::Timeout(ClientTimer::Probe { serial }) => {
-                self.on_check_expired(Address::Node(serial as u16), out);
-            }
-            ClientEvent::Timeout(ClientTimer::Deadline { .. }) => {}
+            ClientEvent::Timeout(timer) => self.on_timer(timer, out),
+            // An instance's periodic health report arrives as a `Pong`.
             ClientEvent::Heard { from, aside: HealthMessage::Pong(_) } => {
                 self.on_check_passed(from, out);
             }
+            // The sender is shutting down.
             ClientEvent::Heard { from, aside: HealthMessage::Ill(..) } => {
-                let has_it = |dependency: &&mut CalledService| {
-                    dependency.copies.all().any(|one| one == from)
-                };
-                self.dependencies
-                    .iter_mut()
-                    .filter(has_it)
-                    .for_each(|dependency| dependency.copies.deregister(from));
+                for dependency in self.services_of(from) {
+                    dependency.balancer().deregister(from);
+                }
             }
             ClientEvent::Heard { .. } => {}
             ClientEvent::Answer { from, call, outcome } => {
@@ -400,12 +519,14 @@ impl Client for Users {
     }
 
     fn surge(&mut self, factor: u32, out: &mut ClientOutbox) {
-        let more = u64::from(factor.saturating_sub(1));
-        self.surge_interval = self.mean_interval.0.checked_div(more).map(|gap| Span(gap.max(1)));
-        match self.surge_interval {
-            Some(gap) => out.arm(ClientTimer::Extra, Span::ZERO..=gap),
-            None => out.disarm(ClientTimer::Extra),
+        if factor <= 1 {
+            self.surge_interval = None;
+            return out.disarm(ClientTimer::Extra);
         }
+        // The usual requests continue, so extra ones arrive at `factor - 1` times their rate.
+        let interval = Span((self.mean_interval.0 / u64::from(factor - 1)).max(1));
+        self.surge_interval = Some(interval);
+        out.arm(ClientTimer::Extra, Span::ZERO..=interval);
     }
 
     fn burst(&mut self, calls: u32, out: &mut ClientOutbox) {

@@ -8,7 +8,7 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{node_selector, start_condition};
+use crate::faults::to_primitives::{node_selector, plan_on};
 use crate::sim::{FaultPrimitive, Lie, LieKind, NodeSelector, Plan, Rate};
 
 const CITATION: &str = "L. Lamport, R. Shostak and M. Pease, The Byzantine generals problem, ACM \
@@ -125,15 +125,13 @@ fn lie(target: &Target, lie_kind: LieKind) -> FaultSpec {
 }
 
 fn plan(nodes: &Target, lie: Lie) -> Plan {
-    let steps =
-        vec![(start_condition(nodes), FaultPrimitive::Lie { node: node_selector(nodes), lie })];
-    Plan { steps, ..Plan::default() }
+    plan_on(nodes, vec![FaultPrimitive::Lie { node: node_selector(nodes), lie }])
 }
 
 /// Selects the peers that a Byzantine node misbehaves towards: those given, or by default half of
 /// the other nodes.
-fn target_peers(some: Option<&Target>) -> NodeSelector {
-    some.map_or(NodeSelector::OtherHalf, node_selector)
+fn target_peers(peers: Option<&Target>) -> NodeSelector {
+    peers.map_or(NodeSelector::OtherHalf, node_selector)
 }
 
 pub(crate) fn equivocate(nodes: &Target, second: Option<&Target>) -> Plan {
@@ -141,9 +139,10 @@ pub(crate) fn equivocate(nodes: &Target, second: Option<&Target>) -> Plan {
 }
 
 pub(crate) fn alter_messages(nodes: &Target, lie_kind: LieKind, to: Option<&Target>) -> Plan {
-    let to = match (to, lie_kind) {
-        (None, LieKind::Contrary) => Some(NodeSelector::OtherHalf),
-        (to, _) => to.map(node_selector),
+    // By default, half of the peers receive inverted replies. Other lies go to all (`None`).
+    let to = match lie_kind {
+        LieKind::Contrary => Some(target_peers(to)),
+        LieKind::Value | LieKind::Denial => to.map(node_selector),
     };
     plan(nodes, Lie::Tell { says: lie_kind, to })
 }

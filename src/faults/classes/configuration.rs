@@ -6,10 +6,8 @@
 
 use crate::faults::spec::{Change, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{node_selector, start_condition};
-use crate::sim::{
-    Address, FaultPrimitive, LinkImpairment, NodeSelector, Plan, Setting, Span, StartCondition,
-};
+use crate::faults::to_primitives::{drop_link, node_selector, plan_on, start_condition};
+use crate::sim::{Address, FaultPrimitive, NodeSelector, Plan, Setting, Span, StartCondition};
 
 /// Default factor by which the slow-timers fault lengthens timers.
 pub const TIMERS_FACTOR: u32 = 10;
@@ -106,20 +104,16 @@ pub const MIXED: Variant = Variant {
 /// value on some nodes.
 pub(crate) fn own_setting_label(nodes: &Target, switch: Option<&str>, on: Option<bool>) -> String {
     let Some(switch) = switch else { return format!("different settings on {nodes}") };
-    let how = match on {
+    let state = match on {
         Some(true) => "enabled",
         Some(false) => "disabled",
         None => "toggled",
     };
-    format!("{} {how} only on {nodes}", switch.replace('_', " "))
+    format!("{} {state} only on {nodes}", switch.replace('_', " "))
 }
 
 pub(crate) fn own_setting_plan(nodes: &Target, switch: Option<String>, on: Option<bool>) -> Plan {
-    let steps = vec![(
-        start_condition(nodes),
-        FaultPrimitive::Turn { node: node_selector(nodes), switch, on },
-    )];
-    Plan { steps, ..Plan::default() }
+    plan_on(nodes, vec![FaultPrimitive::Turn { node: node_selector(nodes), switch, on }])
 }
 
 fn fault_spec(target: &Target, change: Change) -> FaultSpec {
@@ -138,53 +132,71 @@ pub(crate) fn variant(change: Change) -> &'static Variant {
 
 /// Returns a one-line description of the fault.
 pub(crate) fn label(change: Change, nodes: &Target, every: Option<Span>, guarded: bool) -> String {
-    let what = match change {
+    let mistake = match change {
         Change::DropPeers => "wrong peer list".to_owned(),
         Change::NoSync => "no sync".to_owned(),
         Change::SlowTimers(factor) => format!("timers {factor} times as long"),
         Change::BadVersion => "bad release".to_owned(),
     };
     let pace = every.map_or_else(String::new, |every| format!(", one node every {every}"));
-    let guard = if guarded { ", staged rollout" } else { "" };
-    format!("{what} on {nodes}{pace}{guard}")
+    let staged = if guarded { ", staged rollout" } else { "" };
+    format!("{mistake} on {nodes}{pace}{staged}")
 }
 
+/// Plans a rollout that changes the nodes of `target` in order, with `interval` between them. A
+/// staged rollout also checks each node's health, and rolls back if one is unhealthy.
 pub(crate) fn plan(
     change: Change,
     target: &Target,
-    (every, guarded): (Option<Span>, bool),
+    interval: Option<Span>,
+    is_staged: bool,
     nodes: u16,
 ) -> Plan {
-    let one_by_one: Vec<NodeSelector> = match target {
-        Target::All => (1..=nodes).map(|k| NodeSelector::Only(vec![Address::Node(k)])).collect(),
-        Target::Nodes(group) => group.iter().map(|node| NodeSelector::Only(vec![*node])).collect(),
-        _ => vec![node_selector(target)],
-    };
-    let wait = every.unwrap_or(Span::ZERO);
+    let gap = interval.unwrap_or(Span::ZERO);
     let mut steps = Vec::new();
-    for (k, node) in (0..).zip(one_by_one) {
-        let when = match start_condition(target) {
+    for (position, node) in (0..).zip(rollout_order(target, nodes)) {
+        // Each node changes one `gap` after the previous one. A change to the next leader waits for
+        // the election instead.
+        let start = match start_condition(target) {
             StartCondition::OnLeader => StartCondition::OnLeader,
-            StartCondition::After(_) => StartCondition::After(Span(wait.0 * k)),
+            StartCondition::After(_) => StartCondition::After(Span(gap.0 * position)),
         };
-        steps.extend(primitives(change, &node).into_iter().map(|primitive| (when, primitive)));
+        for primitive in primitives(change, node) {
+            steps.push((start, primitive));
+        }
     }
-    let guard = guarded.then(|| every.unwrap_or(WATCHED));
-    Plan { steps, guard, ..Plan::default() }
+    let observation_time = is_staged.then_some(interval.unwrap_or(WATCHED));
+    // With a `guard`, the simulator checks the changed nodes after that time, and may roll back.
+    Plan { steps, guard: observation_time, ..Plan::default() }
 }
 
-fn primitives(change: Change, node: &NodeSelector) -> Vec<FaultPrimitive> {
-    let own = || node.clone();
-    let set = |setting| FaultPrimitive::Setting { node: own(), setting };
+/// Splits a target into the single nodes that are changed in turn. A target that is resolved at run
+/// time, such as two followers, cannot be split here, so its nodes change together.
+fn rollout_order(target: &Target, nodes: u16) -> Vec<NodeSelector> {
+    match target {
+        Target::All => {
+            (1..=nodes).map(|number| NodeSelector::Only(vec![Address::Node(number)])).collect()
+        }
+        Target::Nodes(group) => group.iter().map(|node| NodeSelector::Only(vec![*node])).collect(),
+        _ => vec![node_selector(target)],
+    }
+}
+
+/// Returns the low-level effects that the simulator applies to one changed node.
+fn primitives(change: Change, node: NodeSelector) -> Vec<FaultPrimitive> {
     match change {
         Change::DropPeers => {
-            let cut = |from, to| FaultPrimitive::Link { from, to, fate: LinkImpairment::CUT };
-            vec![cut(own(), NodeSelector::Nodes), cut(NodeSelector::Nodes, own())]
+            vec![drop_link(&node, &NodeSelector::Nodes), drop_link(&NodeSelector::Nodes, &node)]
         }
         Change::NoSync => {
-            vec![FaultPrimitive::Early { node: own() }, set(Setting::Flush { after: FLUSH_AFTER })]
+            let reply_before_fsync = FaultPrimitive::Early { node: node.clone() };
+            let setting = Setting::Flush { after: FLUSH_AFTER };
+            vec![reply_before_fsync, FaultPrimitive::Setting { node, setting }]
         }
-        Change::SlowTimers(factor) => vec![set(Setting::Timers { factor })],
-        Change::BadVersion => vec![set(Setting::Poison)],
+        Change::SlowTimers(factor) => {
+            vec![FaultPrimitive::Setting { node, setting: Setting::Timers { factor } }]
+        }
+        // `Poison` makes the node crash on any input.
+        Change::BadVersion => vec![FaultPrimitive::Setting { node, setting: Setting::Poison }],
     }
 }

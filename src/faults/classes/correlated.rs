@@ -6,10 +6,10 @@
 
 use crate::faults::spec::{Effect, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{listed_addresses, start_condition};
+use crate::faults::to_primitives::{drop_link, listed_addresses, plan_at, start_condition};
 use crate::sim::{
-    Address, CrashDurability, Domain, FaultPrimitive, LinkImpairment, NodeSelector, Of, Plan,
-    ProcessState, Setting,
+    CrashDurability, Domain, FaultPrimitive, NodeSelector, Of, Plan, ProcessState, Setting,
+    StartCondition,
 };
 
 const CITATION: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
@@ -86,24 +86,31 @@ pub(crate) fn variant(domain: Domain) -> &'static Variant {
     }
 }
 
-/// Returns whether `of` selects the leader's failure domain, although it says something else.
-/// Stored replays depend on that, so such a target is neither resolved nor refused.
+/// Returns whether a fault on the domain of this target in fact affects the leader's domain.
+///
+/// `select_domain` treats every target that lists no addresses as the leader, including `All` and
+/// `Chosen`, which do not mean the leader. Stored replays depend on this, so callers must neither
+/// resolve nor reject such a target.
 pub(crate) const fn falls_back_to_leader(of: &Target) -> bool {
     matches!(of, Target::All | Target::Chosen(_))
 }
 
-/// Returns a one-line description of the fault.
+/// Returns a one-line description of the fault. The domain is given by its `name`, or as that of a
+/// `member`.
 pub(crate) fn label(
     domain: Domain,
-    (name, of): (Option<&str>, Option<&Target>),
+    name: Option<&str>,
+    member: Option<&Target>,
     effect: Effect,
 ) -> String {
-    let what = domain.word();
-    let target = match (name, of) {
-        (Some(name), _) => format!("{what} {name}"),
-        (None, Some(of)) if falls_back_to_leader(of) => format!("the {what} of {}", Target::Leader),
-        (None, Some(of)) => format!("the {what} of {of}"),
-        (None, None) => format!("no {what}"),
+    let kind = domain.word();
+    let target = match (name, member) {
+        (Some(name), _) => format!("{kind} {name}"),
+        (None, Some(member)) if falls_back_to_leader(member) => {
+            format!("the {kind} of {}", Target::Leader)
+        }
+        (None, Some(member)) => format!("the {kind} of {member}"),
+        (None, None) => format!("no {kind}"),
     };
     match effect {
         Effect::PowerLoss => format!("{target} loses power"),
@@ -113,40 +120,46 @@ pub(crate) fn label(
     }
 }
 
+/// Plans the fault. The domain is given by its `name`, or as that of a `member`.
 pub(crate) fn plan(
     domain: Domain,
-    (name, of): (Option<&str>, Option<&Target>),
+    name: Option<&str>,
+    member: Option<&Target>,
     effect: Effect,
     disk: Option<CrashDurability>,
 ) -> Plan {
-    let start = of.map_or(crate::sim::StartCondition::NOW, start_condition);
-    let of = match (name, of) {
-        (Some(name), _) => Of::Name(name.to_owned()),
-        (None, Some(target)) => {
-            listed_addresses(target).map_or(Of::Leader, |nodes| Of::Nodes(nodes.to_vec()))
-        }
-        (None, None) => Of::Nodes(Vec::<Address>::new()),
-    };
-    let peer = || NodeSelector::Domain(domain, of.clone());
+    let selection = select_domain(name, member);
+    let inside = NodeSelector::Domain(domain, selection.clone());
     let primitives = match effect {
-        Effect::PowerLoss => {
-            let durability = disk.unwrap_or(CrashDurability::UnsyncedLost);
-            let disk = (durability != CrashDurability::Durable)
-                .then(|| FaultPrimitive::Disk { node: peer(), mood: durability });
-            disk.into_iter()
-                .chain([FaultPrimitive::Power { node: peer(), to: ProcessState::Down }])
-                .collect()
-        }
+        Effect::PowerLoss => power_loss(inside, disk.unwrap_or(CrashDurability::UnsyncedLost)),
         Effect::CutOff => {
-            let outside = || NodeSelector::Outside(domain, of.clone());
-            let cut = |from, to| FaultPrimitive::Link { from, to, fate: LinkImpairment::CUT };
-            vec![cut(peer(), outside()), cut(outside(), peer())]
+            let outside = NodeSelector::Outside(domain, selection);
+            vec![drop_link(&inside, &outside), drop_link(&outside, &inside)]
         }
-        Effect::Slow(time) => vec![FaultPrimitive::Service { node: peer(), time }],
-        Effect::Poison => vec![FaultPrimitive::Setting { node: peer(), setting: Setting::Poison }],
+        Effect::Slow(time) => vec![FaultPrimitive::Service { node: inside, time }],
+        Effect::Poison => vec![FaultPrimitive::Setting { node: inside, setting: Setting::Poison }],
     };
-    Plan {
-        steps: primitives.into_iter().map(|primitive| (start, primitive)).collect(),
-        ..Plan::default()
+    plan_at(member.map_or(StartCondition::NOW, start_condition), primitives)
+}
+
+/// Selects a rack, zone, region or version: by `name`, or as the one that contains `member`. A
+/// member that lists no addresses selects the leader's.
+fn select_domain(name: Option<&str>, member: Option<&Target>) -> Of {
+    match (name, member) {
+        (Some(name), _) => Of::Name(name.to_owned()),
+        (None, Some(member)) => {
+            listed_addresses(member).map_or(Of::Leader, |nodes| Of::Nodes(nodes.to_vec()))
+        }
+        (None, None) => Of::Nodes(Vec::new()),
     }
+}
+
+/// Returns the primitives that set which writes the disks lose, if any, and then crash the nodes.
+fn power_loss(nodes: NodeSelector, durability: CrashDurability) -> Vec<FaultPrimitive> {
+    let mut primitives = Vec::new();
+    if durability != CrashDurability::Durable {
+        primitives.push(FaultPrimitive::Disk { node: nodes.clone(), mood: durability });
+    }
+    primitives.push(FaultPrimitive::Power { node: nodes, to: ProcessState::Down });
+    primitives
 }

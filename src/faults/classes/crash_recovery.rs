@@ -6,8 +6,8 @@
 use super::configuration::FLUSH_AFTER;
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Variant};
-use crate::faults::to_primitives::{node_selector, start_condition};
-use crate::sim::{CrashDurability, FaultPrimitive, Plan, ProcessState, Setting, Span};
+use crate::faults::to_primitives::{crash, node_selector, plan_on};
+use crate::sim::{CrashDurability, FaultPrimitive, Plan, Setting, Span};
 
 /// Default downtime of a crashed node.
 pub const DOWN: Span = Span::secs(2);
@@ -111,35 +111,26 @@ fn crash_recovery_spec(target: &Target, disk: CrashDurability) -> FaultSpec {
 /// which writes the crash loses. That mode stays in effect until after the restart, so the node
 /// recovers only the data that survived.
 pub(crate) fn plan(node: &Target, disk: CrashDurability, down: Span) -> Plan {
-    let mut plan =
-        if disk == CrashDurability::Durable { Plan::default() } else { set_durability(node, disk) };
-    plan.steps.push((
-        start_condition(node),
-        FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Down },
-    ));
-    plan.holds_for = Some(down);
-    plan
-}
-
-fn set_durability(node: &Target, durability: CrashDurability) -> Plan {
-    let steps = vec![(
-        start_condition(node),
-        FaultPrimitive::Disk { node: node_selector(node), mood: durability },
-    )];
-    Plan { steps, ..Plan::default() }
+    let mut primitives = Vec::new();
+    if disk != CrashDurability::Durable {
+        primitives.push(set_durability(node, disk));
+    }
+    primitives.push(crash(node));
+    Plan { holds_for: Some(down), ..plan_on(node, primitives) }
 }
 
 /// Plans a fault in which the next crash loses writes that the disk had confirmed. `UnsyncedLost`
 /// alone would lose only unconfirmed writes. For that `durability`, the plan therefore also makes
 /// the disk confirm an fsync while the data is still in its volatile cache.
 pub(crate) fn plan_lost_writes(node: &Target, durability: CrashDurability) -> Plan {
-    let mut plan = set_durability(node, durability);
+    let mut primitives = vec![set_durability(node, durability)];
     if durability == CrashDurability::UnsyncedLost {
         let setting = Setting::Flush { after: FLUSH_AFTER };
-        plan.steps.push((
-            start_condition(node),
-            FaultPrimitive::Setting { node: node_selector(node), setting },
-        ));
+        primitives.push(FaultPrimitive::Setting { node: node_selector(node), setting });
     }
-    plan
+    plan_on(node, primitives)
+}
+
+fn set_durability(node: &Target, durability: CrashDurability) -> FaultPrimitive {
+    FaultPrimitive::Disk { node: node_selector(node), mood: durability }
 }

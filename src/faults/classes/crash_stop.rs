@@ -2,8 +2,8 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Variant};
-use crate::faults::to_primitives::{node_selector, start_condition};
-use crate::sim::{FaultPrimitive, Plan, ProcessState};
+use crate::faults::to_primitives::{crash, plan_on};
+use crate::sim::Plan;
 
 /// The catalogue entry for the crash-stop failure class.
 pub static CRASH_STOP: Class = Class {
@@ -30,9 +30,5 @@ pub const HALTING: Variant = Variant {
 };
 
 pub(crate) fn plan(node: &Target) -> Plan {
-    let steps = vec![(
-        start_condition(node),
-        FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Down },
-    )];
-    Plan { steps, ..Plan::default() }
+    plan_on(node, vec![crash(node)])
 }

@@ -7,10 +7,8 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{node_selector, start_condition};
-use crate::sim::{
-    Content, FaultPrimitive, LinkImpairment, NodeSelector, Plan, ProcessState, Rate, Span,
-};
+use crate::faults::to_primitives::{crash, node_selector, plan_on};
+use crate::sim::{Content, FaultPrimitive, LinkImpairment, NodeSelector, Plan, Rate, Span};
 
 /// Default fraction of client requests that a gray node drops.
 pub const RATE: Rate = Rate::ppm(500_000);
@@ -140,60 +138,73 @@ pub const WRONG: Variant = Variant {
     },
 };
 
-pub(crate) fn plan_bad_reads(node: &Target, keys: Rate, content: Content) -> Plan {
-    let steps = vec![(
-        start_condition(node),
-        FaultPrimitive::Content { node: node_selector(node), keys, content },
-    )];
-    Plan { steps, ..Plan::default() }
-}
-
+/// Plans a fault that delays a fraction of client requests, or drops them if there is no `delay`.
 pub(crate) fn plan(node: &Target, rate: Rate, delay: Option<Span>) -> Plan {
-    let delay = delay.unwrap_or(Span::ZERO);
-    let steps = vec![(
-        start_condition(node),
-        FaultPrimitive::Gray { node: node_selector(node), rate, delay },
-    )];
-    Plan { steps, ..Plan::default() }
+    let primitive = match delay {
+        Some(delay) => delay_requests(node, rate, delay),
+        None => drop_requests(node, rate),
+    };
+    plan_on(node, vec![primitive])
 }
 
 /// Plans a memory leak. The target node is chosen immediately, but is unaffected for the duration
 /// `latent`. It then delays and drops more and more client requests for `lasts`, and finally
-/// crashes.
-pub(crate) fn plan_memory_leak(node: &Target, latent: Span, lasts: Span, delay: Span) -> Plan {
-    let gray = |rate, delay| FaultPrimitive::Gray { node: node_selector(node), rate, delay };
-    let mut then = Vec::new();
-    for step in 0..LEAK_STAGES {
-        let at = latent + Span(lasts.0 * step / LEAK_STAGES);
-        let late = Span((delay.0 * (step + 1) / LEAK_STAGES).max(1));
-        then.push((at, gray(Rate::ALWAYS, late)));
-        if step >= FIRST_LOSSY_STAGE {
-            let steps = (step + 1 - FIRST_LOSSY_STAGE) as u32;
-            then.push((at, gray(Rate::ppm(LOSS_STEP.as_ppm() * steps), Span::ZERO)));
+/// crashes. With the default `final_delay` of 400 ms, the stages are:
+///
+/// ```text
+/// stage         0    1    2    3    4    5    6    7
+/// delay (ms)   50  100  150  200  250  300  350  400
+/// dropped       -    -    -    -  15%  30%  45%  60%
+/// ```
+pub(crate) fn plan_memory_leak(
+    node: &Target,
+    latent: Span,
+    lasts: Span,
+    final_delay: Span,
+) -> Plan {
+    let mut later_steps = Vec::new();
+    for stage in 0..LEAK_STAGES {
+        let start = latent + Span(lasts.0 * stage / LEAK_STAGES);
+        // At least 1 µs, because a delay of zero would drop the request.
+        let delay = Span((final_delay.0 * (stage + 1) / LEAK_STAGES).max(1));
+        later_steps.push((start, delay_requests(node, Rate::ALWAYS, delay)));
+        if stage >= FIRST_LOSSY_STAGE {
+            let lossy_stages = (stage + 1 - FIRST_LOSSY_STAGE) as u32;
+            let loss = Rate::ppm(LOSS_STEP.as_ppm() * lossy_stages);
+            later_steps.push((start, drop_requests(node, loss)));
         }
     }
-    then.push((
-        latent + lasts,
-        FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Down },
-    ));
-    let steps = vec![(start_condition(node), gray(Rate::NEVER, Span::ZERO))];
-    Plan { steps, then, ..Plan::default() }
+    later_steps.push((latent + lasts, crash(node)));
+
+    // The first step has no effect, except to choose the node that the later ones apply to.
+    let choose_node = drop_requests(node, Rate::NEVER);
+    Plan { then: later_steps, ..plan_on(node, vec![choose_node]) }
+}
+
+pub(crate) fn plan_bad_reads(node: &Target, keys: Rate, content: Content) -> Plan {
+    plan_on(node, vec![FaultPrimitive::Content { node: node_selector(node), keys, content }])
 }
 
 pub(crate) fn plan_client_loss(node: &Target, loss: Rate) -> Plan {
     let impairment = LinkImpairment { loss, ..LinkImpairment::default() };
-    let there = FaultPrimitive::Link {
+    let lose_requests = FaultPrimitive::Link {
         from: NodeSelector::Clients,
         to: node_selector(node),
         fate: impairment.clone(),
     };
-    let back = FaultPrimitive::Link {
+    let lose_responses = FaultPrimitive::Link {
         from: node_selector(node),
         to: NodeSelector::Clients,
         fate: impairment,
     };
-    Plan {
-        steps: vec![(start_condition(node), there), (start_condition(node), back)],
-        ..Plan::default()
-    }
+    plan_on(node, vec![lose_requests, lose_responses])
+}
+
+fn delay_requests(node: &Target, rate: Rate, delay: Span) -> FaultPrimitive {
+    FaultPrimitive::Gray { node: node_selector(node), rate, delay }
+}
+
+fn drop_requests(node: &Target, rate: Rate) -> FaultPrimitive {
+    // To this primitive, a delay of zero means that the request is dropped.
+    FaultPrimitive::Gray { node: node_selector(node), rate, delay: Span::ZERO }
 }

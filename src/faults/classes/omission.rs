@@ -5,7 +5,7 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{link_start_condition, node_selector, start_condition};
+use crate::faults::to_primitives::{node_selector, plan_on, plan_on_link};
 use crate::sim::{Address, Direction, FaultPrimitive, LinkImpairment, Plan, Rate};
 
 /// Default drop rate. High enough to be visible, but too low to look like a crash.
@@ -71,24 +71,15 @@ pub const CHANNEL: Variant = Variant {
 /// Returns the default receiver for a link fault whose sender is `target`: the node with the next
 /// number if `target` is a single named node, otherwise all nodes.
 pub(super) fn default_receiver(target: &Target, nodes: u16) -> Target {
-    let next = |k: u16| Target::Node(Address::Node(k % nodes.max(1) + 1));
-    match target {
-        Target::Node(Address::Node(k)) => next(*k),
-        _ => Target::All,
-    }
+    let Target::Node(Address::Node(sender)) = target else { return Target::All };
+    // Nodes are numbered from 1, and the last one sends to n1.
+    Target::Node(Address::Node(sender % nodes.max(1) + 1))
 }
 
-pub(crate) fn plan(node: &Target, way: Direction, rate: Rate) -> Plan {
-    let steps = vec![(
-        start_condition(node),
-        FaultPrimitive::Omit { node: node_selector(node), way, rate },
-    )];
-    Plan { steps, ..Plan::default() }
+pub(crate) fn plan(node: &Target, direction: Direction, rate: Rate) -> Plan {
+    plan_on(node, vec![FaultPrimitive::Omit { node: node_selector(node), way: direction, rate }])
 }
 
 pub(crate) fn plan_link_loss(from: &Target, to: &Target, loss: Rate) -> Plan {
-    let impairment = LinkImpairment { loss, ..LinkImpairment::default() };
-    let primitive =
-        FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };
-    Plan { steps: vec![(link_start_condition(from, to), primitive)], ..Plan::default() }
+    plan_on_link(from, to, LinkImpairment { loss, ..LinkImpairment::default() })
 }

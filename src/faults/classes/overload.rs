@@ -6,6 +6,7 @@
 
 use crate::faults::spec::FaultSpec;
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
+use crate::faults::to_primitives::plan_at;
 use crate::sim::{FaultPrimitive, NodeSelector, Plan, Span, StartCondition};
 
 /// Default factor by which a surge multiplies the request rate.
@@ -54,16 +55,12 @@ pub const BURSTS: Variant = Variant {
 };
 
 pub(crate) fn surge(factor: u32) -> Plan {
-    let steps = vec![(
-        StartCondition::NOW,
-        FaultPrimitive::Surge { client: NodeSelector::Clients, factor },
-    )];
-    Plan { steps, ..Plan::default() }
+    let surge = FaultPrimitive::Surge { client: NodeSelector::Clients, factor };
+    plan_at(StartCondition::NOW, vec![surge])
 }
 
-pub(crate) fn burst(calls: u32) -> Plan {
-    let steps =
-        vec![(StartCondition::NOW, FaultPrimitive::Burst { client: NodeSelector::Clients, calls })];
+pub(crate) fn burst(requests: u32) -> Plan {
+    let burst = FaultPrimitive::Burst { client: NodeSelector::Clients, calls: requests };
     // A burst is instantaneous, so the fault heals after the shortest possible time, 1 µs.
-    Plan { steps, holds_for: Some(Span(1)), ..Plan::default() }
+    Plan { holds_for: Some(Span(1)), ..plan_at(StartCondition::NOW, vec![burst]) }
 }

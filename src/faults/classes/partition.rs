@@ -5,8 +5,8 @@
 
 use crate::faults::spec::{Cut, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{listed_addresses, node_selector, start_condition};
-use crate::sim::{Address, Choice, FaultPrimitive, LinkImpairment, NodeSelector, Plan};
+use crate::faults::to_primitives::{drop_link, listed_addresses, node_selector, plan_on};
+use crate::sim::{Address, Choice, NodeSelector, Plan};
 
 const INTACT: &str = "Every node with its state, and the links within each side.";
 const HEAL_TEXT: &str = "When you heal it. Messages dropped in the meantime are not recovered.";
@@ -79,8 +79,8 @@ pub const CANNOT_RECEIVE: Variant = Variant {
 
 /// A complete partition with half of the nodes, rounded down, on the target's side.
 ///
-/// Only the lab's menu offers it. Seeds choose among `PARTITION.variants`, so another entry there
-/// would change their faults.
+/// Only the interactive menu offers it. It is not in `PARTITION.variants`, because random faults
+/// are drawn from that list, and another entry would change what existing seeds produce.
 pub(crate) const SPLIT: Variant = Variant {
     letter: 's',
     name: "split in two",
@@ -91,7 +91,9 @@ pub(crate) const SPLIT: Variant = Variant {
     ..COMPLETE
 };
 
-/// Adds the target's neighbours to it, until they are half of the nodes.
+/// Grows the target to half of the nodes, rounded down. A numbered node is joined by those after
+/// it, or also by those before it if too few follow: of six nodes, n2 gives n2 n3 n4, and n5 gives
+/// n4 n5 n6.
 fn half_with(target: &Target, nodes: u16) -> Target {
     let size = nodes / 2;
     match *target {
@@ -109,40 +111,49 @@ fn fault_spec(target: &Target, kind: Cut) -> FaultSpec {
 }
 
 pub(crate) fn plan(kind: Cut, isolate: &Target, nodes: u16) -> Plan {
-    let (here, there) = sides(kind, isolate, nodes);
-    let out = (start_condition(isolate), drop_link(&here, &there));
-    let back = (start_condition(isolate), drop_link(&there, &here));
-    let steps = match kind {
-        Cut::Complete | Cut::Partial => vec![out, back],
-        Cut::CannotSend => vec![out],
-        Cut::CannotReceive => vec![back],
+    let Sides { isolated, others } = sides(kind, isolate, nodes);
+    let outbound = drop_link(&isolated, &others);
+    let inbound = drop_link(&others, &isolated);
+    let primitives = match kind {
+        Cut::Complete | Cut::Partial => vec![outbound, inbound],
+        Cut::CannotSend => vec![outbound],
+        Cut::CannotReceive => vec![inbound],
     };
-    Plan { steps, ..Plan::default() }
+    plan_on(isolate, primitives)
 }
 
-/// Returns the two sides of a partition. A bridge node belongs to neither.
-fn sides(kind: Cut, isolate: &Target, nodes: u16) -> (NodeSelector, NodeSelector) {
-    if let Target::Chosen(choice) = isolate {
-        return (NodeSelector::Chosen(*choice), NodeSelector::Unchosen(*choice));
+/// The two sides of a partition. A bridge node belongs to neither.
+struct Sides {
+    isolated: NodeSelector,
+    others: NodeSelector,
+}
+
+fn sides(kind: Cut, isolate: &Target, nodes: u16) -> Sides {
+    if let Some(addresses) = listed_addresses(isolate) {
+        return listed_sides(kind, addresses, nodes);
     }
-    let Some(named) = listed_addresses(isolate) else {
-        let there =
-            if kind == Cut::Partial { NodeSelector::BeyondBridge } else { NodeSelector::NotLeader };
-        return (node_selector(isolate), there);
+    // The simulator resolves these sides when the fault starts. `BeyondBridge` is every node except
+    // the leader and the bridge, which is the lowest-numbered other node.
+    let others = match isolate {
+        Target::Chosen(choice) => NodeSelector::Unchosen(*choice),
+        _ if kind == Cut::Partial => NodeSelector::BeyondBridge,
+        _ => NodeSelector::NotLeader,
     };
-    let all = (1..=nodes).map(Address::Node);
-    let mut here = named.to_vec();
-    let mut there: Vec<Address> = all.filter(|node| !named.contains(node)).collect();
+    Sides { isolated: node_selector(isolate), others }
+}
+
+/// Returns the sides of a partition that isolates `addresses`. In a partial partition, the bridge
+/// is the lowest-numbered node of the larger side.
+fn listed_sides(kind: Cut, addresses: &[Address], nodes: u16) -> Sides {
+    let mut isolated = addresses.to_vec();
+    let mut others: Vec<Address> =
+        (1..=nodes).map(Address::Node).filter(|node| !addresses.contains(node)).collect();
     if kind == Cut::Partial {
-        let larger = if here.len() > there.len() { &mut here } else { &mut there };
+        let larger = if isolated.len() > others.len() { &mut isolated } else { &mut others };
         let bridge = larger.iter().copied().min();
         larger.retain(|node| Some(*node) != bridge);
     }
-    (NodeSelector::Only(here), NodeSelector::Only(there))
-}
-
-fn drop_link(from: &NodeSelector, to: &NodeSelector) -> FaultPrimitive {
-    FaultPrimitive::Link { from: from.clone(), to: to.clone(), fate: LinkImpairment::CUT }
+    Sides { isolated: NodeSelector::Only(isolated), others: NodeSelector::Only(others) }
 }
 
 #[cfg(test)]
@@ -161,11 +172,23 @@ mod tests {
     #[test]
     fn the_bridge_is_the_lowest_of_the_larger_side() {
         let small = sides(Cut::Partial, &group(&[1, 4]), 5);
-        assert_eq!(small, (only(&[1, 4]), only(&[3, 5])), "n2 bridges for the other side");
+        assert_eq!(
+            (small.isolated, small.others),
+            (only(&[1, 4]), only(&[3, 5])),
+            "n2 bridges for the other side"
+        );
         let large = sides(Cut::Partial, &group(&[5, 2, 3]), 5);
-        assert_eq!(large, (only(&[5, 3]), only(&[1, 4])), "n2 bridges from the named side");
+        assert_eq!(
+            (large.isolated, large.others),
+            (only(&[5, 3]), only(&[1, 4])),
+            "n2 bridges from the named side"
+        );
         let equal = sides(Cut::Partial, &group(&[1, 2]), 4);
-        assert_eq!(equal, (only(&[1, 2]), only(&[4])), "where equal, the side that was not named");
+        assert_eq!(
+            (equal.isolated, equal.others),
+            (only(&[1, 2]), only(&[4])),
+            "where equal, the side that was not named"
+        );
     }
 
     #[test]

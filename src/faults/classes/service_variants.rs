@@ -1,12 +1,13 @@
 //! Faults of services that callers notice at once: refused connections and error responses.
 //!
-//! They apply only to service graphs, so the classes do not list them among their variants.
+//! They apply only to service graphs (scenarios of services that call each other), so the failure
+//! classes do not list them among their variants.
 
 use super::{crash_recovery, crash_stop, gray};
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Variant};
-use crate::faults::to_primitives::{node_selector, start_condition};
-use crate::sim::{FaultPrimitive, Plan, ProcessState, Rate, Rejection, Span};
+use crate::faults::to_primitives::{crash, node_selector, plan_on};
+use crate::sim::{FaultPrimitive, Plan, Rate, Rejection, Span};
 
 /// The fault variants that apply only to service graphs, each paired with its failure class.
 pub(crate) static FOR_SERVICES: [(&Class, Variant); 3] = [
@@ -49,18 +50,18 @@ pub(crate) const ERRORS: Variant = Variant {
     make: |target, _| FaultSpec::Errors { node: target.clone(), rate: gray::RATE },
 };
 
+/// Plans a crash during which the host refuses every connection. It lasts for `down`, or until it
+/// is healed.
 pub(crate) fn kill(node: &Target, down: Option<Span>) -> Plan {
     let refuse = FaultPrimitive::Reject {
         node: node_selector(node),
         rate: Rate::ALWAYS,
         how: Rejection::Refused,
     };
-    let crash = FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Down };
-    let steps = vec![(start_condition(node), refuse), (start_condition(node), crash)];
-    Plan { steps, holds_for: down, ..Plan::default() }
+    Plan { holds_for: down, ..plan_on(node, vec![refuse, crash(node)]) }
 }
 
 pub(crate) fn errors(node: &Target, rate: Rate) -> Plan {
     let fail = FaultPrimitive::Reject { node: node_selector(node), rate, how: Rejection::Error };
-    Plan { steps: vec![(start_condition(node), fail)], ..Plan::default() }
+    plan_on(node, vec![fail])
 }

@@ -6,7 +6,7 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{node_selector, start_condition};
+use crate::faults::to_primitives::{node_selector, plan_on};
 use crate::sim::{CorruptionSite, FaultPrimitive, Plan, Rate};
 
 const HOCHSCHILD: &str = "P. Hochschild et al., Cores that don't count, HotOS 2021";
@@ -87,9 +87,5 @@ fn bit_flip_spec(target: &Target, place: CorruptionSite) -> FaultSpec {
 }
 
 pub(crate) fn plan(node: &Target, site: CorruptionSite, rate: Rate) -> Plan {
-    let steps = vec![(
-        start_condition(node),
-        FaultPrimitive::Corrupt { node: node_selector(node), spot: site, rate },
-    )];
-    Plan { steps, ..Plan::default() }
+    plan_on(node, vec![FaultPrimitive::Corrupt { node: node_selector(node), spot: site, rate }])
 }

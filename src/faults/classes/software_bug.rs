@@ -4,7 +4,7 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{node_selector, start_condition};
+use crate::faults::to_primitives::{node_selector, plan_on};
 use crate::sim::{FaultPrimitive, Plan, Setting};
 
 pub(crate) static SOFTWARE_BUG: Class = Class {
@@ -29,9 +29,6 @@ pub(crate) const FAULTY_GUARD: Variant = Variant {
 };
 
 pub(crate) fn plan(nodes: &Target) -> Plan {
-    let steps = vec![(
-        start_condition(nodes),
-        FaultPrimitive::Setting { node: node_selector(nodes), setting: Setting::Bug },
-    )];
-    Plan { steps, ..Plan::default() }
+    let bug = FaultPrimitive::Setting { node: node_selector(nodes), setting: Setting::Bug };
+    plan_on(nodes, vec![bug])
 }

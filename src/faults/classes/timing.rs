@@ -6,7 +6,7 @@
 use super::omission::default_receiver;
 use crate::faults::spec::{FaultSpec, Shift, Target};
 use crate::faults::taxonomy_types::{CRISTIAN_CITATION, Class, TargetKind, Variant};
-use crate::faults::to_primitives::{link_start_condition, node_selector, start_condition};
+use crate::faults::to_primitives::{node_selector, plan_on, plan_on_link};
 use crate::sim::{DiskFault, FaultPrimitive, Latency, LinkImpairment, Plan, ProcessState, Span};
 
 /// Default processing time per event on a slow node.
@@ -163,46 +163,35 @@ pub const FROZEN_DISK: Variant = Variant {
 };
 
 pub(crate) fn plan_disk_fault(node: &Target, disk_fault: DiskFault) -> Plan {
-    let steps = vec![(
-        start_condition(node),
-        FaultPrimitive::Write { node: node_selector(node), trouble: disk_fault },
-    )];
-    Plan { steps, ..Plan::default() }
+    plan_on(node, vec![FaultPrimitive::Write { node: node_selector(node), trouble: disk_fault }])
 }
 
 pub(crate) fn plan_reply_before_fsync(node: &Target) -> Plan {
-    let steps = vec![(start_condition(node), FaultPrimitive::Early { node: node_selector(node) })];
-    Plan { steps, ..Plan::default() }
+    plan_on(node, vec![FaultPrimitive::Early { node: node_selector(node) }])
 }
 
-pub(crate) fn plan_slow_node(node: &Target, time: Span) -> Plan {
-    let steps =
-        vec![(start_condition(node), FaultPrimitive::Service { node: node_selector(node), time })];
-    Plan { steps, ..Plan::default() }
+/// Plans a slow node by setting its service time: how long it takes to process each event.
+pub(crate) fn plan_slow_node(node: &Target, time_per_event: Span) -> Plan {
+    plan_on(node, vec![FaultPrimitive::Service { node: node_selector(node), time: time_per_event }])
 }
 
-pub(crate) fn pause(node: &Target, lasts: Option<Span>) -> Plan {
-    let steps = vec![(
-        start_condition(node),
-        FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Paused },
-    )];
-    Plan { steps, holds_for: lasts, ..Plan::default() }
+pub(crate) fn plan_pause(node: &Target, lasts: Option<Span>) -> Plan {
+    let pause = FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Paused };
+    Plan { holds_for: lasts, ..plan_on(node, vec![pause]) }
 }
 
-pub(crate) fn plan_clock_fault(node: &Target, step_us: i64, drift_ppm: i32) -> Plan {
-    let steps = vec![(
-        start_condition(node),
-        FaultPrimitive::Clock { node: node_selector(node), step_us, drift_ppm },
-    )];
-    Plan { steps, ..Plan::default() }
+pub(crate) fn plan_clock_jump(node: &Target, by: Shift) -> Plan {
+    let jump =
+        FaultPrimitive::Clock { node: node_selector(node), step_us: by.micros, drift_ppm: 0 };
+    plan_on(node, vec![jump])
 }
 
-pub(crate) fn slow_link(from: &Target, to: &Target, by: Span, jitter: Span) -> Plan {
-    let impairment = LinkImpairment {
-        delay: Some(Latency::Uniform(by, by + jitter)),
-        ..LinkImpairment::default()
-    };
-    let primitive =
-        FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };
-    Plan { steps: vec![(link_start_condition(from, to), primitive)], ..Plan::default() }
+pub(crate) fn plan_clock_drift(node: &Target, drift_ppm: i32) -> Plan {
+    let drift = FaultPrimitive::Clock { node: node_selector(node), step_us: 0, drift_ppm };
+    plan_on(node, vec![drift])
+}
+
+pub(crate) fn plan_slow_link(from: &Target, to: &Target, by: Span, jitter: Span) -> Plan {
+    let delay = Some(Latency::Uniform(by, by + jitter));
+    plan_on_link(from, to, LinkImpairment { delay, ..LinkImpairment::default() })
 }

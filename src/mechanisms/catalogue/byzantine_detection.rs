@@ -1,4 +1,6 @@
 //! Mechanisms that detect or mask Byzantine behaviour.
+//!
+//! In the PBFT entries, f is the number of Byzantine replicas that a cluster of 3f + 1 tolerates.
 
 use crate::mechanisms::Mechanism;
 

@@ -1,4 +1,7 @@
 //! Descriptions of the fault-tolerance mechanisms. Protocols and clients implement them.
+//!
+//! Each entry says which errors the mechanism `contains` (stops from spreading), which it `misses`,
+//! and what it `costs`.
 
 pub mod bft_agreement;
 pub mod byzantine_detection;

@@ -2,6 +2,9 @@
 
 use crate::mechanisms::Mechanism;
 
+const PRIMARY_BACKUP: &str = "N. Budhiraja, K. Marzullo, F. Schneider and S. Toueg, The \
+                              primary-backup approach, in Distributed systems, 1993";
+
 /// The primary-backup mechanisms.
 pub static LEASES: [Mechanism; 5] = [
     Mechanism {
@@ -33,9 +36,7 @@ pub static LEASES: [Mechanism; 5] = [
                    state from a majority.",
         misses: "The loss of a majority of disks.",
         costs: "A round trip and a state transfer before the first request is served.",
-        source: "N. Budhiraja, K. Marzullo, F. Schneider and S. Toueg, The primary-backup \
-                 approach, \
-                 in Distributed systems, 1993",
+        source: PRIMARY_BACKUP,
         switch: Some("catch_up"),
     },
     Mechanism {
@@ -44,9 +45,7 @@ pub static LEASES: [Mechanism; 5] = [
                    majority of replicas has it.",
         misses: "The loss of a majority of disks.",
         costs: "A round trip to the backups on each write, and no writes without a majority.",
-        source: "N. Budhiraja, K. Marzullo, F. Schneider and S. Toueg, The primary-backup \
-                 approach, \
-                 in Distributed systems, 1993",
+        source: PRIMARY_BACKUP,
         switch: Some("copy_first"),
     },
     Mechanism {

@@ -1,6 +1,15 @@
 //! The `Client` trait and its requests, responses, timers and reports.
 //!
 //! Client implementations are in `workloads`.
+//!
+//! A client is a state machine: it receives a `ClientEvent`, and writes its requests, timers and
+//! `ClientReport`s to a `ClientOutbox`. The *oracles*, which check a run's guarantees, read the
+//! reports. A *monitor* is a client that checks the health of nodes. A request is a *call* in type
+//! names, and each retry of it is a new *attempt*.
+//!
+//! The same types serve two kinds of run. A replicated store gets real reads and writes. A
+//! *service* in a graph of microservices stores no keys, so its requests and responses reuse `Op`
+//! and `Outcome` with special encodings.
 
 pub mod breaker_state;
 mod outbox;
@@ -57,7 +66,8 @@ impl Op {
 
     /// Decodes the deadline that `with_deadline` stored in the key, if any.
     pub(crate) fn deadline(self) -> Option<Instant> {
-        Some(Instant(self.key() >> 8)).filter(|deadline| deadline.0 > 0)
+        let micros = self.key() >> 8;
+        (micros > 0).then_some(Instant(micros))
     }
 }
 
@@ -87,8 +97,8 @@ impl CallId {
     /// across all its attempts.
     pub const fn key(self) -> u64 {
         let client = match self.client {
-            Address::Client(k) | Address::Node(k) => k,
-            Address::Monitor(k) => CallId::MONITOR_OFFSET + k,
+            Address::Client(number) | Address::Node(number) => number,
+            Address::Monitor(number) => CallId::MONITOR_OFFSET + number,
         };
         (client as u64) << 32 | self.serial as u64
     }
@@ -116,17 +126,25 @@ impl CallId {
     /// Decodes a value returned by `CallId::key` into the request's sender and serial number.
     /// Returns `None` for 0, which identifies no request.
     pub const fn of_key(key: u64) -> Option<(Address, u32)> {
-        let (caller, serial) = ((key >> 32) as u16, key as u32);
-        match caller {
-            _ if key == 0 => None,
-            CallId::FIRST_MONITOR.. => {
-                Some((Address::Monitor(caller - CallId::MONITOR_OFFSET), serial))
-            }
-            _ => Some((Address::Client(caller), serial)),
+        if key == 0 {
+            return None;
         }
+        let number = (key >> 32) as u16;
+        let serial = key as u32;
+        let sender = if number > CallId::MONITOR_OFFSET {
+            Address::Monitor(number - CallId::MONITOR_OFFSET)
+        } else {
+            Address::Client(number)
+        };
+        Some((sender, serial))
     }
 
-    const FIRST_MONITOR: u16 = CallId::MONITOR_OFFSET + 1;
+    /// Packs the client, serial number and attempt into one integer, in that order of significance.
+    #[inline]
+    fn sort_key(self) -> u128 {
+        let serial_and_attempt = u64::from(self.serial) << 16 | u64::from(self.attempt);
+        u128::from(self.client.sort_key()) << 64 | u128::from(serial_and_attempt)
+    }
 }
 
 /// Orders by client, serial and attempt. Equivalent to the derived order, but uses a single
@@ -134,11 +152,7 @@ impl CallId {
 impl Ord for CallId {
     #[inline]
     fn cmp(&self, other: &CallId) -> Ordering {
-        let rank = |call: &CallId| {
-            let own = u64::from(call.serial) << 16 | u64::from(call.attempt);
-            u128::from(call.client.sort_key()) << 64 | u128::from(own)
-        };
-        rank(self).cmp(&rank(other))
+        self.sort_key().cmp(&other.sort_key())
     }
 }
 
@@ -216,12 +230,14 @@ impl fmt::Display for Outcome {
     }
 }
 
+/// A client's request.
 pub static CALL: MessageKind = MessageKind {
     name: "call",
     glyph: '?',
     nature: MessageClass::Request,
     fields: &["call", "key"],
 };
+/// A node's response to a client.
 pub static ANSWER: MessageKind =
     MessageKind { name: "answer", glyph: '!', nature: MessageClass::Reply, fields: &["call"] };
 
@@ -482,7 +498,8 @@ pub trait Client: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     /// Sends `calls` requests at once, in addition to the normal load.
     fn burst(&mut self, _calls: u32, _out: &mut ClientOutbox) {}
 
-    /// Sends the one request that a script asks for.
+    /// Sends the one request that a script asks for. By default, ignores the details and sends a
+    /// request of the client's own choice.
     #[doc(hidden)]
     fn request(&mut self, _writes: bool, _key: u64, _to: Address, out: &mut ClientOutbox) {
         self.burst(1, out);

@@ -41,9 +41,13 @@ pub enum ClientEffect {
 pub struct ClientOutbox {
     now: Instant,
     rng: KeyedRng,
+    /// A hash that identifies the current event. Its random numbers are derived from this.
     identity: Identity,
+    /// Number of calls to `draw` during the current event.
     random_draws: u64,
     effects: Vec<ClientEffect>,
+    /// The events from `trace`. They are kept out of `effects`, because an effect's random values
+    /// depend on its position in that list.
     call_events: Vec<CallEvent>,
     /// Whether the run must behave as it did up to 0.7.0, to match its recording.
     pub(crate) has_rules_of_0_7: bool,
@@ -70,7 +74,9 @@ impl ClientOutbox {
 
     /// Resets the outbox for handling the next event, keeping its allocation.
     pub(crate) fn reset(&mut self, now: Instant, identity: Identity) {
-        (self.now, self.identity, self.random_draws) = (now, identity, 0);
+        self.now = now;
+        self.identity = identity;
+        self.random_draws = 0;
         self.effects.clear();
     }
 
@@ -81,8 +87,12 @@ impl ClientOutbox {
 
     /// Returns a deterministic random number in `range`, derived from the event being handled.
     pub fn draw(&mut self, range: &RangeInclusive<u64>) -> u64 {
+        // A random number is a function of its key, so each draw needs a new key. Keys are derived
+        // from the event's identity and an index. The event's effects use the indices 0, 1, 2 and
+        // so on, so draws count down from the top to stay clear of them.
         self.random_draws += 1;
-        self.rng.number(self.identity.child(u64::MAX - self.random_draws), Purpose::Own, range)
+        let key = self.identity.child(u64::MAX - self.random_draws);
+        self.rng.number(key, Purpose::Own, range)
     }
 
     /// Sends a request.
@@ -104,13 +114,14 @@ impl ClientOutbox {
         self.effects.push(ClientEffect::Disarm(timer));
     }
 
-    /// Records a report in the trace.
-    pub fn note(&mut self, note: ClientReport) {
-        self.effects.push(ClientEffect::Note(note));
+    /// Records a report in the trace, such as the start or the result of a request. Use this for
+    /// anything that a property checker or a fault's trigger must see.
+    pub fn note(&mut self, report: ClientReport) {
+        self.effects.push(ClientEffect::Note(report));
     }
 
-    /// Records an RPC-level event, such as a failed attempt, in the trace. This is purely
-    /// informational: it changes neither the run nor the run's hash.
+    /// Records a detail of a request in the trace, such as a failed attempt. Unlike `note`, this
+    /// changes neither the run nor the run's hash.
     pub(crate) fn trace(&mut self, event: CallEvent) {
         self.call_events.push(event);
     }
@@ -130,7 +141,8 @@ impl ClientOutbox {
         self.effects = effects;
     }
 
-    /// Removes and returns the collected effects, in order.
+    /// Removes and returns the collected effects, in order, for callers that step a client without
+    /// the simulator.
     pub fn drain(&mut self) -> std::vec::Drain<'_, ClientEffect> {
         self.effects.drain(..)
     }

@@ -1,6 +1,12 @@
 //! The small set of primitives from which all faults are built, and the plans that schedule them.
 //!
 //! Plans are plain data, so they can be displayed, shared, hashed and replayed.
+//!
+//! Injecting a fault is an `Input` that carries a `Plan`. The plan says when to apply each
+//! `FaultPrimitive`, and each primitive names its targets with a `NodeSelector`. For example,
+//! "crash the leader for 2 s" is a plan with `holds_for` set to 2 s and one step: `Power { node:
+//! Leader, to: Down }`. To *resolve* a selector is to replace a description such as `Leader` with
+//! the addresses that match it at that moment.
 
 use std::fmt;
 
@@ -85,9 +91,14 @@ pub enum Of {
 impl NodeSelector {
     /// Returns the selected addresses, or an empty slice if the selector is unresolved.
     pub fn members(&self) -> &[Address] {
+        self.resolved().unwrap_or(&[])
+    }
+
+    /// Returns the selected addresses, or `None` if the selector is unresolved.
+    fn resolved(&self) -> Option<&[Address]> {
         match self {
-            NodeSelector::Only(these) => these,
-            _ => &[],
+            NodeSelector::Only(addresses) => Some(addresses),
+            _ => None,
         }
     }
 }
@@ -368,14 +379,21 @@ impl FaultPrimitive {
         selectors!(self)
     }
 
+    /// Returns whether this primitive makes a crash erase the whole disk.
+    pub(crate) const fn is_disk_wipe(&self) -> bool {
+        matches!(self, FaultPrimitive::Disk { mood: CrashDurability::Wiped, .. })
+    }
+
     /// Returns the nodes that this primitive targets, or `None` if its selectors have not been
     /// resolved to addresses. For a `Link` primitive, returns the smaller of its two groups
     /// (senders and receivers).
     pub fn held(&self) -> Option<&[Address]> {
-        let known = |target: &NodeSelector| matches!(target, NodeSelector::Only(_));
-        let (one, two) = self.groups();
-        let groups = std::iter::once(one).chain(two).filter(|target| known(target));
-        groups.map(NodeSelector::members).min_by_key(|members| members.len())
+        let (first, second) = self.groups();
+        match (first.resolved(), second.and_then(NodeSelector::resolved)) {
+            (Some(senders), Some(receivers)) if receivers.len() < senders.len() => Some(receivers),
+            (Some(addresses), _) | (None, Some(addresses)) => Some(addresses),
+            (None, None) => None,
+        }
     }
 }
 
@@ -413,6 +431,28 @@ pub struct Plan {
     /// rather than from injection. For example, a crash that had to wait for a leader still lasts
     /// this long.
     pub holds_for: Option<Span>,
+}
+
+impl Plan {
+    /// Returns the later stages of the fault, each with its delay after the first primitive.
+    pub(crate) fn follow_ups(&self) -> &[(Span, FaultPrimitive)] {
+        &self.then
+    }
+
+    /// Returns how long a staged rollout observes the changed nodes after each change.
+    pub(crate) const fn bake_time(&self) -> Option<Span> {
+        self.guard
+    }
+
+    /// Returns the time from injection until the fault heals.
+    pub(crate) const fn duration_from_injection(&self) -> Option<Span> {
+        self.heal_after
+    }
+
+    /// Returns the time from when the first primitive is applied until the fault heals.
+    pub(crate) const fn duration_from_first_primitive(&self) -> Option<Span> {
+        self.holds_for
+    }
 }
 
 /// An external input to a world. The seed and the inputs fully determine a run.

@@ -1,4 +1,9 @@
 //! Event triggers for faults, and target groups that are resolved at run time.
+//!
+//! A fault with a `Trigger`, such as "after the second vote", is *deferred*: injecting it only adds
+//! it to the kernel's `awaiting_trigger` list. The kernel passes the events of nodes and clients to
+//! the `check_*_triggers` methods, which count down each matching trigger, and start the fault at
+//! zero.
 
 use serde::{Deserialize, Serialize};
 
@@ -83,6 +88,7 @@ impl Choice {
 #[derive(Clone, Debug)]
 pub(crate) struct AwaitingTrigger {
     pub fault: FaultId,
+    /// The trace record of the injection.
     pub injected: EventId,
     /// The event that the fault is waiting for, and how many more times it must occur.
     pub remaining: Trigger,
@@ -112,34 +118,39 @@ impl ProtocolEvent {
 impl Kernel {
     /// Counts a protocol event from node `me`, such as a vote or a commit, towards the triggers of
     /// deferred faults. A deferred fault starts once its trigger event has occurred often enough.
-    pub(crate) fn check_node_triggers(&mut self, me: Address, note: &ProtocolEvent) {
+    pub(crate) fn check_node_triggers(&mut self, me: Address, event: &ProtocolEvent) {
         if self.awaiting_trigger.is_empty() {
             return;
         }
-        let leads = || self.leader().is_none_or(|leader| leader == self.public_address(me));
-        let event = match note {
+        let trigger = match event {
+            // A candidate's vote for itself does not count.
             ProtocolEvent::Voted { candidate, .. } if *candidate != me => TriggerEvent::Votes,
             ProtocolEvent::TransactionVoted { yes: true, .. } => TriggerEvent::Votes,
             ProtocolEvent::Role { role, .. } if role.leads() => TriggerEvent::Leads,
-            ProtocolEvent::Appended { .. } | ProtocolEvent::TransactionBegan { .. } if leads() => {
+            ProtocolEvent::Appended { .. } | ProtocolEvent::TransactionBegan { .. } => {
                 TriggerEvent::Proposes
             }
             ProtocolEvent::Decided { .. }
-            | ProtocolEvent::TransactionEnded { commit: true, .. }
-                if leads() =>
-            {
-                TriggerEvent::Commits
-            }
+            | ProtocolEvent::TransactionEnded { commit: true, .. } => TriggerEvent::Commits,
             ProtocolEvent::Suspects(_) => TriggerEvent::Suspects,
             _ => return,
         };
-        self.count_trigger(event);
+
+        // Followers report appends and commits too, so while there is a leader, count only its own.
+        // An equivocating node runs a second instance, which `public_address` maps back to the
+        // node.
+        if matches!(trigger, TriggerEvent::Proposes | TriggerEvent::Commits)
+            && self.leader().is_some_and(|leader| leader != self.public_address(me))
+        {
+            return;
+        }
+        self.count_trigger(trigger);
     }
 
     /// If a client reports a retry or an acknowledged write, counts it towards the triggers of
     /// deferred faults. A deferred fault starts once its trigger event has occurred often enough.
-    pub(crate) fn check_client_triggers(&mut self, note: &ClientReport) {
-        match note {
+    pub(crate) fn check_client_triggers(&mut self, report: &ClientReport) {
+        match report {
             ClientReport::Retried { .. } => self.count_trigger(TriggerEvent::Retries),
             ClientReport::Returned { outcome: Outcome::Written, .. } => {
                 self.count_trigger(TriggerEvent::Acknowledged);
@@ -157,9 +168,10 @@ impl Kernel {
                 awaited.remaining.times = awaited.remaining.times.saturating_sub(1);
             }
         }
-        for awaited in self.awaiting_trigger.extract_if(.., |awaited| awaited.remaining.times == 0)
-        {
-            let AwaitingTrigger { fault, injected, plan, .. } = awaited;
+
+        let triggered =
+            self.awaiting_trigger.extract_if(.., |awaited| awaited.remaining.times == 0);
+        for AwaitingTrigger { fault, injected, plan, .. } in triggered {
             let pending = PendingEvent::StartFault { fault, injected, plan: Box::new(plan) };
             self.queue.push(self.now, pending);
         }
@@ -169,23 +181,22 @@ impl Kernel {
     /// Returns `None` if there is no leader or no node matches.
     pub(crate) fn resolve_choice(&self, choice: Choice) -> Option<Vec<Address>> {
         let leader = self.leader()?;
-        let up = (1..=self.node_count as u16).map(Address::Node);
-        let up = up.filter(|node| {
+        let followers = (1..=self.node_count as u16).map(Address::Node).filter(|node| {
             self.nodes[node.index()].process_state != ProcessState::Down && *node != leader
         });
         let chosen: Vec<Address> = match choice {
             Choice::LeaderAnd(others) => {
-                std::iter::once(leader).chain(up.take(usize::from(others))).collect()
+                std::iter::once(leader).chain(followers.take(usize::from(others))).collect()
             }
-            Choice::Followers(count) => up.take(usize::from(count)).collect(),
-            Choice::Voters(count) => {
-                let voted = |node: &Address| match self.nodes[node.index()].last_vote {
+            Choice::Followers(count) => followers.take(usize::from(count)).collect(),
+            Choice::Voters(count) => followers
+                .filter(|node| match self.nodes[node.index()].last_vote {
                     Some(Vote::For(candidate)) => candidate == leader,
                     Some(Vote::Yes) => true,
                     None => false,
-                };
-                up.filter(voted).take(usize::from(count)).collect()
-            }
+                })
+                .take(usize::from(count))
+                .collect(),
         };
         (!chosen.is_empty()).then_some(chosen)
     }

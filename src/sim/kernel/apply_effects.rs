@@ -1,5 +1,8 @@
 //! Applies the effects that a node or client produces while it handles an event: messages, disk
 //! writes, timers, responses and protocol events.
+//!
+//! Throughout, `me` is that node or client, and `cause` is the trace record of the event. Each
+//! effect derives its own `identity`, the key for its random values, from its position in the list.
 
 use std::ops::RangeInclusive;
 
@@ -16,6 +19,7 @@ use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
 
 impl Kernel {
     /// Applies, in order, the effects that node `me` produced while it handled the last event.
+    /// `sender` is set if that event was a message.
     pub(super) fn apply_node_effects(
         &mut self,
         me: Address,
@@ -24,9 +28,10 @@ impl Kernel {
         identity: Identity,
         sink: &mut TraceSink,
     ) {
+        // Borrow the buffer for the loop, and put it back afterwards to reuse its allocation.
         let mut effects = std::mem::take(&mut self.effects);
-        for (place, effect) in effects.iter().enumerate() {
-            let child = || identity.child(place as u64);
+        for (position, effect) in effects.iter().enumerate() {
+            let child = || identity.child(position as u64);
             match *effect {
                 HostEffect::Send { to, handle } => {
                     self.send_protocol_message(me, to, handle, child(), cause, sink);
@@ -36,7 +41,8 @@ impl Kernel {
                 }
                 HostEffect::Save => {
                     if self.crash_if_disk_full(me, cause, sink) {
-                        for unapplied in &effects[place..] {
+                        // The node has crashed, so this write and all later effects are lost.
+                        for unapplied in &effects[position..] {
                             self.discard_effect(unapplied);
                         }
                         break;
@@ -77,6 +83,8 @@ impl Kernel {
         self.send(envelope, SendCauses { handled: cause, fault }, sink);
     }
 
+    /// Traces an event that the protocol reports, such as a change of role, and starts any faults
+    /// that were waiting for it.
     fn record_protocol_event(
         &mut self,
         me: Address,
@@ -84,6 +92,7 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) {
+        // Corrupted state, a faulty clock or a bug may have led the node to this event.
         let misled_by = self.nodes[me.index()].state_corrupted_by.or(self.influencing_fault);
         self.check_node_triggers(me, note);
         if let Some(vote) = note.vote() {
@@ -113,6 +122,8 @@ impl Kernel {
             }
         }
         let becomes_leader = matches!(note, ProtocolEvent::Role { role, .. } if role.leads());
+        // Indexes from `node_count` on are the second instances of equivocating nodes, which a
+        // fault never selects as the leader.
         if becomes_leader && me.index() < self.node_count {
             self.schedule_faults_awaiting_leader();
         }
@@ -126,6 +137,7 @@ impl Kernel {
         }
     }
 
+    /// Submits the node's next write, and schedules the disk's acknowledgement.
     fn write_to_disk(
         &mut self,
         me: Address,
@@ -142,6 +154,7 @@ impl Kernel {
         };
         let write_id = self.program.write(me.index());
         node.last_write = write_id;
+        // Writes complete in order, so this one cannot finish before the previous one.
         node.sync_due = node.sync_due.max(self.now + latency);
         let at = node.sync_due;
         let incarnation = node.incarnation;
@@ -160,6 +173,9 @@ impl Kernel {
         self.set_watchdog(me, write_id);
     }
 
+    /// Arms a node's timer with a random duration from `wait`, which misconfiguration, slowdowns
+    /// and clock drift then adjust. If it times out, the trace looks for causes at
+    /// `triggering_sender`.
     fn arm_timer(
         &mut self,
         me: Address,
@@ -187,6 +203,7 @@ impl Kernel {
             delayed_by,
             scheduled_for: due,
         };
+        // `arm` returns `false` if the timer can reuse its existing entry in the queue.
         if self.program.arm(me.index(), timer, &armed) {
             self.queue.push(due, PendingEvent::Timer { node: me, timer });
         }
@@ -202,9 +219,11 @@ impl Kernel {
     ) {
         let because = || Causes::from_slice(&[CausalParent::Of(cause)]);
         let effects = self.client_outbox.take_effects();
+        // The node that the client has just called or pinged. A timer that is armed next remembers
+        // it, so that a timeout can be attributed to that node.
         let mut contacted = None;
-        for (place, effect) in effects.iter().enumerate() {
-            let child = identity.child(place as u64);
+        for (position, effect) in effects.iter().enumerate() {
+            let child = identity.child(position as u64);
             match *effect {
                 ClientEffect::Call { to, call, op } => {
                     contacted = Some(to);

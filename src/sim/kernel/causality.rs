@@ -5,6 +5,8 @@
 //! therefore lists every likely cause: the node's dropped messages, and any event that stopped the
 //! peer that the node last heard from. Some of these candidates are irrelevant. A rerun without the
 //! fault confirms or refutes each one.
+//!
+//! Such a candidate is a `CausalParent::LackOf`, whereas a certain cause is a `CausalParent::Of`.
 
 use std::collections::VecDeque;
 
@@ -14,6 +16,7 @@ use super::schedule::pending_event::{Envelope, Payload};
 use crate::sim::address::Address;
 use crate::sim::client::ClientTimer;
 use crate::sim::model::node_runtime_state::{ArmedTimer, LOSSES_MAX, MissedMessage};
+use crate::sim::names::Influence;
 use crate::sim::time::Instant;
 use crate::sim::trace::{
     CausalParent, Causes, DropReason, EventId, EventKind, Record, TraceLevel, TraceSink,
@@ -72,7 +75,9 @@ impl TraceSink {
 }
 
 impl Kernel {
-    /// Tells a watcher that the fault which the record `applied` began has acted on `record`.
+    /// Notes, for display, that a fault first acted at `record`, which the trace itself may show
+    /// only later. `applied` is the record that applied the fault. Does nothing if it is `None`, if
+    /// the fault has been noted before, or if the run collects no such notes (`self.names`).
     #[inline]
     pub(crate) fn note_influence(&mut self, record: EventId, applied: Option<EventId>) {
         if let Some(applied) = applied
@@ -80,12 +85,13 @@ impl Kernel {
             && !names.influencers.contains(&applied)
         {
             names.influencers.insert(applied);
-            names.notes.influenced.push((record, applied));
+            names.notes.influenced.push(Influence { record, applied });
         }
     }
 
     /// Emits a trace record and returns its ID. The ID is the same at every trace level, even if
-    /// the sink does not keep the record.
+    /// the sink does not keep the record. `because` computes the causes, and runs only in a full
+    /// trace.
     #[inline]
     pub(crate) fn emit(
         &mut self,
@@ -146,6 +152,8 @@ impl Kernel {
         id
     }
 
+    /// Remembers that a message between `who` and `peer` was lost or delayed by record `id`, as a
+    /// possible cause of later timeouts at `who`.
     pub(super) fn record_missed_message(&mut self, who: Address, id: EventId, peer: Address) {
         let loss = MissedMessage { at: self.now, id, peer };
         let index = self.member_index(who);
@@ -160,13 +168,14 @@ impl Kernel {
         losses.push_back(loss);
     }
 
-    /// Returns the causes of a node's timer firing.
+    /// Returns the causes of a node's timer firing. `is_timeout` means that the timer waited for a
+    /// message, so anything that may have kept that message away is included.
     pub(super) fn timer_causes(
         &self,
         me: Address,
         timer: TimerKey,
         armed: &ArmedTimer,
-        awaits: bool,
+        is_timeout: bool,
         sink: &TraceSink,
     ) -> Causes {
         let mut causes = Causes::new();
@@ -180,9 +189,9 @@ impl Kernel {
         let drifting = node.faults.drifts.iter().filter(|active| active.ppm != 0);
         causes.extend(drifting.map(|active| CausalParent::Of(active.applied)));
         causes.extend(self.timer_fault_causes(me));
-        if awaits && self.is_service_graph {
+        if is_timeout && self.is_service_graph {
             self.service_timeout_causes(me, timer, armed, &mut causes);
-        } else if awaits {
+        } else if is_timeout {
             blame_losses(
                 &node.missed_messages,
                 armed.armed_at,
@@ -209,10 +218,12 @@ impl Kernel {
         }
         let client = &self.client_hosts[self.member_index(me)];
         causes.push(armed.armed_by);
+        // This timer sends the extra requests of a load surge.
         if timer == ClientTimer::Extra {
             causes.extend(client.surges.iter().map(|surge| CausalParent::Of(surge.applied)));
         }
-        if !timer.awaits() {
+        let is_timeout = timer.awaits();
+        if !is_timeout {
             return causes;
         }
 
@@ -226,6 +237,7 @@ impl Kernel {
         {
             let missed_by_node = &self.nodes[node.index()].missed_messages;
             blame_losses(missed_by_node, armed.armed_at, None, &mut causes);
+            // The request may be queued behind the message that the node is processing.
             causes.extend(self.blocking_message(node).map(CausalParent::LackOf));
         }
         self.blame_impaired(me, probed, &mut causes);

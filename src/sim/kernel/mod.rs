@@ -3,6 +3,16 @@
 //!
 //! The kernel does not poll, does not scan all nodes for an event that concerns one, and does not
 //! depend on any protocol or client type.
+//!
+//! Terms used throughout the kernel:
+//!
+//! - A *record* is an entry in the trace, identified by an `EventId`. It lists earlier records as
+//!   its causes. Fields such as `applied` and `injected` hold the ID of a record.
+//! - An *identity* is the key from which an event derives its random values.
+//! - A *fault primitive* is one change that a fault makes, such as cutting a link.
+//! - An *equivocating* node is Byzantine, and runs two protocol instances under one address.
+//! - A *monitor* is a client that sends health checks.
+//! - A *switch* is a named on/off setting.
 
 mod apply_effects;
 mod causality;
@@ -44,7 +54,7 @@ use super::rng::{Identity, KeyedRng, mix};
 use super::state_views::{Inspection, RunningTimer, Utilisation, WorldSnapshot};
 use super::time::{Instant, Span};
 use super::trace::{Causes, EventId, EventKind, TraceSink};
-use crate::sim::script::directive::Cue;
+use crate::sim::script::directive::ScriptLine;
 
 /// Everything needed to build a kernel. Like `Setup`, but with the protocol and client types
 /// erased.
@@ -141,12 +151,14 @@ pub(super) struct Kernel {
     /// if any. It is listed as a cause of the resulting effects.
     pub influencing_fault: Option<EventId>,
     pub client_outbox: ClientOutbox,
+    /// Takes control of the event order in a scripted run or in manual mode.
     pub director: Option<Box<director::Director>>,
-    /// The protocol's rules that a switch can turn off.
+    /// The names of the protocol's rules that a switch can turn off, such as `adopt_highest`.
     pub rules: &'static [&'static str],
-    /// How a script's names are matched to messages.
+    /// How the message names in a script are matched to messages.
     pub naming: super::script::Naming,
-    /// `None` unless the run is watched.
+    /// Collects display names for values, and notes when each fault first acts. It never affects
+    /// the run, and is `None` unless the world belongs to a session.
     pub names: Option<Box<crate::sim::names::Register>>,
 }
 
@@ -188,6 +200,7 @@ impl Kernel {
             names: None,
             client_outbox: ClientOutbox::new(Instant::ZERO, rng, Identity(0)),
         };
+        // Runs that were recorded with release 0.7.0 replay without the later corrections.
         kernel.client_outbox.has_rules_of_0_7 = !kernel.program.follows(RULES_AFTER_0_7);
         for node in kernel.node_addresses() {
             kernel.start_node(node, Causes::new(), sink);
@@ -201,7 +214,7 @@ impl Kernel {
         kernel
     }
 
-    /// Returns the kernel of a world, unless the world is built on something else.
+    /// Returns the kernel of a world, or `None` for another implementation of `Sim`.
     pub(super) fn of(world: &dyn Sim) -> Option<&Kernel> {
         world.kernel()?.downcast_ref()
     }
@@ -253,6 +266,7 @@ impl Kernel {
         }
     }
 
+    /// Boots a node from its disk, at time zero or after a crash.
     pub(super) fn start_node(&mut self, me: Address, because: Causes, sink: &mut TraceSink) {
         let id = self.emit(sink, Some(me), || because, EventKind::Booted);
         let incarnation = u64::from(self.nodes[me.index()].incarnation);
@@ -264,6 +278,7 @@ impl Kernel {
 
     fn start_client(&mut self, me: Address, sink: &mut TraceSink) {
         let id = self.emit(sink, Some(me), Causes::new, EventKind::Booted);
+        // The high 32 bits keep identities apart: 0 for nodes, 1 for clients and 2 for monitors.
         let kind: u64 = if matches!(me, Address::Monitor(_)) { 2 } else { 1 };
         let identity = Identity(mix(kind << 32 | me.index() as u64));
         self.client_outbox.reset(self.now, identity);
@@ -283,6 +298,9 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let context = self.step_context(me, handled.identity);
+
+        // An overridden setting leaves no record when it acts. Note the first event that the node
+        // handles differently because of it.
         if let Some(names) = &self.names
             && let Some(setting) = self.nodes[me.index()].faults.switch_overrides.last()
             && !names.influencers.contains(&setting.applied)
@@ -292,6 +310,7 @@ impl Kernel {
         }
 
         let result = self.program.step(&context, event, &mut self.effects);
+        // If the event is a message, save the handler's own account of what it did, for display.
         if let Some(names) = &mut self.names
             && sender.is_some()
             && let Some(reaction) = self.program.reaction()
@@ -300,6 +319,8 @@ impl Kernel {
         }
 
         if !self.effects.is_empty() {
+            // A clock fault or a bug can have caused the effects only if the handler read the clock
+            // or reached the buggy code.
             if result.read_clock {
                 let drift = self.nodes[me.index()].faults.drifts.last();
                 self.influencing_fault = drift.map(|drift| drift.applied);
@@ -384,8 +405,9 @@ impl Sim for Kernel {
         assert!(at >= self.now, "an input is applied at its instant");
         self.now = at;
         self.update_digest(at.0);
-        if let Some(cue) = Cue::of(input) {
-            return self.direct(sink, |direction| direction.receive(cue));
+        // A script line arrives encoded as an input, and goes to the director.
+        if let Some(line) = ScriptLine::from_input(input) {
+            return self.direct(sink, |direction| direction.receive(line));
         }
         match input {
             Input::Inject(fault, plan) => self.inject(*fault, plan, sink),
@@ -393,7 +415,8 @@ impl Sim for Kernel {
             Input::Set { switch, on } => self.set_switch(switch, *on, sink),
         }
         if self.director.is_some() {
-            // The director takes over the events that the input has scheduled.
+            // Do no work but what ends every call to `direct`: release the messages of healed
+            // faults, and take over the events that the input has scheduled.
             self.direct(sink, |_| ());
         }
     }

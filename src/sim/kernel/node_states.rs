@@ -36,10 +36,16 @@ impl<'a, P: Protocol> NodeStates<'a, P> {
     }
 
     /// Returns what a node's wall clock and its monotonic clock show at `now`.
-    pub fn clocks(&self, node: u16, now: Instant) -> (Instant, Instant) {
+    pub fn clocks(&self, node: u16, now: Instant) -> ClockReadings {
         let clock = &self.kernel.nodes[usize::from(node - 1)].clock;
-        (clock.read(now), clock.monotonic(now))
+        ClockReadings { wall: clock.read(now), monotonic: clock.monotonic(now) }
     }
+}
+
+/// What a node's two clocks show at one moment.
+pub(crate) struct ClockReadings {
+    pub wall: Instant,
+    pub monotonic: Instant,
 }
 
 /// Returns the number of events that wait at a node, or `None` for a client or monitor.

@@ -1,7 +1,7 @@
 //! Messages that an operator sends by hand, to test a node or a link.
 //!
-//! A probe takes the same path as any other message, so it adds events to the run. Send it in a
-//! fork of the world.
+//! A probe takes the same path as any other message, so it adds events to the run. To leave the
+//! real run unchanged, send it in a fork (a copy) of the world.
 
 use super::Kernel;
 use super::schedule::pending_event::{Envelope, Payload};
@@ -9,12 +9,14 @@ use crate::sim::rng::{Identity, mix};
 use crate::sim::trace::Causes;
 use crate::sim::{Address, CallId, HealthMessage, Op, Sim, TraceSink};
 
-/// Sends a ping, or a request for `op`. The trace shows the response with the same `serial`. Does
-/// nothing if the world is not built on the kernel.
+/// Sends a request for `op`, or a ping if `op` is `None`. The trace shows the response with the
+/// same `serial`. Does nothing if `world` is not a `Kernel`.
 pub(crate) fn send(
     world: &mut dyn Sim,
-    (from, to): (Address, Address),
-    (serial, op): (u32, Option<Op>),
+    from: Address,
+    to: Address,
+    serial: u32,
+    op: Option<Op>,
     sink: &mut TraceSink,
 ) {
     let Some(kernel) = Kernel::of_mut(world) else {

@@ -1,5 +1,17 @@
 //! The send path: applies faults to a message, holds it until preceding writes are durable, and
 //! decides its latency, loss and duplication.
+//!
+//! A node's protocol message passes through these steps, unless a fast path skips those that have
+//! nothing to do:
+//!
+//! 1. `send_with_faults` forges, replays or corrupts it.
+//! 2. `send` holds it until the sender's writes are durable. Responses to clients start here.
+//! 3. `route_and_transmit` picks the receiving instance, since an equivocating (Byzantine) node
+//!    runs two, and collects the causes for the trace.
+//! 4. `transmit` records the send. Messages from clients and from the kernel itself start here.
+//! 5. `schedule_delivery` queues its arrival, or drops it.
+//!
+//! `self.names` collects display names for the values in messages, and never affects the run.
 
 use smallvec::SmallVec;
 
@@ -11,7 +23,7 @@ use crate::sim::client::HealthMessage;
 use crate::sim::injection::fault_primitive::Direction;
 use crate::sim::model::network::Overlay;
 use crate::sim::model::node_runtime_state::{HeldMessage, SendCauses};
-use crate::sim::names::Draft;
+use crate::sim::names::MessageSnapshot;
 use crate::sim::protocol::outbox::RULES_AFTER_0_7;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::{Instant, Span};
@@ -42,6 +54,8 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) {
+        // Name the value or block in the message before a fault can alter it, so that the honest
+        // version gets the plain name.
         if let Some(names) = &mut self.names {
             names.name_subject(self.program.message(handle));
         }
@@ -77,6 +91,8 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let unaltered = SendCauses { handled: cause, fault: None };
+        // Clients and monitors do not understand protocol messages. Convert this one to a health
+        // message, or drop it if it has no such equivalent.
         if !to.is_node() {
             let Some(health_message) = self.program.take_health_message(handle) else { return };
             let envelope = Envelope::new(me, to, Payload::Health(health_message), identity);
@@ -87,7 +103,7 @@ impl Kernel {
             return self.send(envelope, unaltered, sink);
         }
 
-        let original = self.draft(handle);
+        let original = self.snapshot_for_display(handle);
         let forged_by = self.forge_message(me, to, handle);
         if forged_by.is_none() {
             self.note_prevented_forgery(me, to, handle, cause);
@@ -98,11 +114,12 @@ impl Kernel {
         let altered_by = forged_by.or(flip.map(|flip| flip.applied));
         if altered_by.is_some()
             && let Some(original) = original
-            && let Some(altered) = self.draft(handle)
+            && let Some(altered) = self.snapshot_for_display(handle)
             && let Some(names) = &mut self.names
         {
             names.observe_alteration(identity, &original, &altered);
         }
+        // Mark a flip that the receiver's checksum can detect.
         if let Some(flip) = flip
             && flip.is_detectable()
         {
@@ -111,10 +128,11 @@ impl Kernel {
         self.send(envelope, SendCauses { handled: cause, fault: altered_by }, sink);
     }
 
-    /// Describes a message as it is now, if the run is watched.
-    fn draft(&self, handle: MessageHandle) -> Option<Draft> {
+    /// Captures a message's current contents, so that the display can show how a fault changed
+    /// them. Returns `None` if the run collects no display names.
+    fn snapshot_for_display(&self, handle: MessageHandle) -> Option<MessageSnapshot> {
         let names = self.names.as_ref()?;
-        Some(names.draft(self.program.message(handle), self.program.describe(handle)))
+        Some(names.snapshot(self.program.message(handle), self.program.describe(handle)))
     }
 
     /// Sends a message, or holds it until the sender's preceding writes are durable.
@@ -123,6 +141,8 @@ impl Kernel {
         let node = &self.nodes[instance];
         let has_pending_write = node.last_synced < node.last_write;
         let mut released_by = None;
+        // A message must not reveal state that a crash could still lose. The exceptions are a
+        // protocol that replies before fsync, an early-send fault, and a heartbeat on a slow disk.
         if has_pending_write && !self.program.replies_before_fsync(instance) {
             released_by = node.faults.early_sends.first().map(|active| active.applied);
             if released_by.is_none() && !self.overtakes_slow_disk(&envelope) {
@@ -139,10 +159,12 @@ impl Kernel {
         self.route_and_transmit(envelope, causes, released_by, sink);
     }
 
-    /// Returns whether a message is a heartbeat or probe whose sender waits for a faulty disk.
+    /// Returns whether a message may skip the wait for a faulty disk. Heartbeats and probes may,
+    /// because a real node sends them from another thread.
     fn overtakes_slow_disk(&self, envelope: &Envelope) -> bool {
         let node = &self.nodes[envelope.from.index()];
-        // Heartbeats must not start to wait for a slow write when its fault is healed.
+        // A delayed write can outlast its fault, and heartbeats must not start to wait for it when
+        // the fault is healed. Runs recorded with release 0.7.0 lack this correction.
         let is_disk_slow = node.faults.latest_write_fault().is_some()
             || (node.last_synced < node.last_delayed_write
                 && self.program.follows(RULES_AFTER_0_7));
@@ -342,31 +364,37 @@ impl Kernel {
 
         if is_reordered {
             let longest = Span(latency.longest().0 * REORDER_LATENCIES);
-            let key = self.redraw(identity, draws::FORMER_REORDER_DELAY);
+            let key = self.extra_delay_identity(identity, draws::FORMER_REORDER_DELAY);
             delay = delay + rng.span(key, Purpose::Reorder, &(Span(1)..=longest));
         }
         let at = self.now + delay;
         let mut duplicate_at = None;
         if is_duplicated {
-            let key = self.redraw(identity, draws::FORMER_DUPLICATE_DELAY);
+            let key = self.extra_delay_identity(identity, draws::FORMER_DUPLICATE_DELAY);
             duplicate_at = Some(at + latency.draw(rng, key, Purpose::Latency));
         }
         DeliveryOutcome::Arrives { at, duplicate_at, delayed_by }
     }
 
-    /// Returns the identity for drawing a message's extra delay. Up to 0.7.0, the draw was shared
-    /// with the receiver's effect at `former_place`.
-    fn redraw(&self, message: Identity, former_place: u64) -> Identity {
+    /// Returns the key for drawing the extra delay of a reordered or duplicated message. To
+    /// reproduce runs recorded with release 0.7.0 or earlier, uses the child at `former_index`,
+    /// which one of the receiver's effects may share.
+    fn extra_delay_identity(&self, message: Identity, former_index: u64) -> Identity {
         if self.program.follows(RULES_AFTER_0_7) {
             message.redraw()
         } else {
-            message.child(former_place)
+            message.child(former_index)
         }
     }
 }
 
 /// The result of sending a message over a link.
 enum DeliveryOutcome {
+    /// The reason, and the record that applied the responsible fault, if any.
     Lost(DropReason, Option<EventId>),
-    Arrives { at: Instant, duplicate_at: Option<Instant>, delayed_by: Option<EventId> },
+    Arrives {
+        at: Instant,
+        duplicate_at: Option<Instant>,
+        delayed_by: Option<EventId>,
+    },
 }

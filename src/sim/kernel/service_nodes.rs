@@ -6,7 +6,7 @@
 //!
 //! The cause of a timeout often lies not in the called service but in one of its dependencies. A
 //! timeout therefore lists every stopped, slow or saturated service on the dependency path, and a
-//! counterfactual run determines which of them mattered.
+//! rerun without the fault determines which of them mattered.
 
 use super::Kernel;
 use super::host::TimerKey;
@@ -14,7 +14,6 @@ use super::schedule::pending_event::{Envelope, PendingEvent};
 use crate::sim::MessageClass;
 use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
-use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::DISCONNECTED;
 use crate::sim::model::node_runtime_state::ArmedTimer;
 use crate::sim::protocol::service_events::{CallEvent, InstanceEvent};
@@ -43,23 +42,42 @@ enum Degradation {
     DependencySuspected(Address),
 }
 
+/// The start or end of a degradation.
+struct DegradationChange {
+    degradation: Degradation,
+    begins: bool,
+}
+
 impl Degradation {
-    /// Returns the degradation that a protocol event reports, and whether it begins (`true`) or
-    /// ends.
-    const fn from_event(note: &ProtocolEvent) -> Option<(Degradation, bool)> {
+    /// Returns the degradation that a protocol event reports, and whether it begins or ends.
+    const fn from_event(note: &ProtocolEvent) -> Option<DegradationChange> {
         Some(match note {
             ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
-                (Degradation::Saturated, true)
+                DegradationChange { degradation: Degradation::Saturated, begins: true }
             }
-            ProtocolEvent::Relieved => (Degradation::Saturated, false),
-            ProtocolEvent::Impaired { by } => (Degradation::Impaired(by), true),
-            ProtocolEvent::Mended { by } => (Degradation::Impaired(by), false),
-            ProtocolEvent::Instance(InstanceEvent::Starting) => (Degradation::Starting, true),
+            ProtocolEvent::Relieved => {
+                DegradationChange { degradation: Degradation::Saturated, begins: false }
+            }
+            ProtocolEvent::Impaired { by } => {
+                DegradationChange { degradation: Degradation::Impaired(by), begins: true }
+            }
+            ProtocolEvent::Mended { by } => {
+                DegradationChange { degradation: Degradation::Impaired(by), begins: false }
+            }
+            ProtocolEvent::Instance(InstanceEvent::Starting) => {
+                DegradationChange { degradation: Degradation::Starting, begins: true }
+            }
             ProtocolEvent::Instance(InstanceEvent::Started | InstanceEvent::Standby) => {
-                (Degradation::Starting, false)
+                DegradationChange { degradation: Degradation::Starting, begins: false }
             }
-            ProtocolEvent::Suspects(target) => (Degradation::DependencySuspected(*target), true),
-            ProtocolEvent::Trusts(target) => (Degradation::DependencySuspected(*target), false),
+            ProtocolEvent::Suspects(target) => DegradationChange {
+                degradation: Degradation::DependencySuspected(*target),
+                begins: true,
+            },
+            ProtocolEvent::Trusts(target) => DegradationChange {
+                degradation: Degradation::DependencySuspected(*target),
+                begins: false,
+            },
             _ => return None,
         })
     }
@@ -124,8 +142,8 @@ impl Kernel {
         sink: &TraceSink,
     ) -> Causes {
         let mut causes = Causes::new();
-        let begins =
-            self.is_service_graph && matches!(Degradation::from_event(note), Some((_, true)));
+        let begins = self.is_service_graph
+            && Degradation::from_event(note).is_some_and(|change| change.begins);
         if begins && super::causality::keeps_messages(sink) {
             causes.extend(self.nodes[me.index()].impaired_by().map(CausalParent::Of));
             self.blame_dependencies(me, me, &mut causes);
@@ -133,6 +151,7 @@ impl Kernel {
         causes
     }
 
+    /// Records an event in the life of a call between services.
     pub(super) fn trace_call(
         &mut self,
         me: Address,
@@ -148,6 +167,8 @@ impl Kernel {
     /// only the timing of events, and could not tell an error from a success that took equally
     /// long.
     pub(super) fn hash_outcome(&mut self, report: &ClientReport, identity: Identity) {
+        // A request that was given up hashes as 1, and a read as its value, or as 2 if it has none.
+        // Other reports are left out.
         let outcome = match *report {
             ClientReport::GaveUp { .. } => 1,
             ClientReport::Returned { outcome: Outcome::Read(value), .. } => value.unwrap_or(2),
@@ -158,12 +179,18 @@ impl Kernel {
 
     /// Tracks the start or end of a degradation, so that callers' timeouts can be attributed to it.
     pub(super) fn track_degradation(&mut self, me: Address, note: &ProtocolEvent, id: EventId) {
-        let Some((degradation, begins)) = Degradation::from_event(note) else { return };
+        let Some(DegradationChange { degradation, begins }) = Degradation::from_event(note) else {
+            return;
+        };
         let node = &mut self.nodes[me.index()];
+        // `impaired_since` mirrors the oldest degradation, unless an injected crash, pause or
+        // slowdown has set it. Such a fault takes precedence, and must not be overwritten below.
         let is_impaired_by_fault = node.impaired_since != node.degradations.oldest();
 
         node.degradations.0.retain(|active| active.kind != degradation);
         let has_room = node.degradations.0.len() < DEGRADATIONS_MAX;
+        // A disconnection is tracked even beyond the limit, because `link_down` needs it to drop
+        // messages.
         if begins && (has_room || degradation == Degradation::Impaired(DISCONNECTED)) {
             node.degradations.0.push(ActiveDegradation {
                 kind: degradation,
@@ -205,6 +232,7 @@ impl Kernel {
         armed: &ArmedTimer,
         causes: &mut Causes,
     ) {
+        // If the timer waits for no particular service, suspect all dependencies of `me`.
         let target = self.program.awaited(me.index(), timer).unwrap_or(me);
         let is_on_path = |who: Address| who == target || self.program.depends_on(target, who);
 
@@ -219,7 +247,7 @@ impl Kernel {
                 losses.push(loss.id);
             }
         }
-        losses.order_by_key(|id| std::cmp::Reverse(*id));
+        losses.sort_by_key(|id| std::cmp::Reverse(*id));
         losses.dedup();
         causes.extend(losses.into_iter().take(MISSING_CAUSES_MAX).map(CausalParent::LackOf));
 

@@ -1,5 +1,11 @@
 //! One simulation step: finds the recipient of the next event, and handles, queues or drops the
 //! event.
+//!
+//! `process_pending` is the entry point. An event for a node is handled at once if the node is
+//! free. Otherwise, `admit` drops it (the node is down), stores it in the inbox (paused) or hands
+//! it to the node's work queue (busy).
+//!
+//! A *gray fault* makes a node drop or delay some requests while it otherwise looks healthy.
 
 use super::faults::disk_writes::WRITEBACK_DELAY;
 use super::host::{HostEvent, TimerKey};
@@ -15,11 +21,14 @@ use crate::sim::time::Span;
 use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, EventKind, TraceSink};
 
 impl Kernel {
+    /// Counts an event as processed, and mixes it into the run's hash. Virtual time advances only
+    /// for events that are counted.
     pub(crate) fn count_event(&mut self, identity: Identity) {
         self.event_count += 1;
         self.update_digest(self.now.0 ^ identity.0);
     }
 
+    /// Processes an event that has been popped from the queue.
     #[inline]
     pub(super) fn process_pending(&mut self, pending: PendingEvent, sink: &mut TraceSink) {
         match pending {
@@ -64,6 +73,8 @@ impl Kernel {
     /// needs no processing time.
     fn is_free(&self, node: Address) -> bool {
         let node = &self.nodes[node.index()];
+        // A slowdown delays every event at a replica. At a service, it only lengthens the timers
+        // that model work.
         let is_slowed = !self.is_service_graph && !node.faults.slowdowns.is_empty();
         let needs_no_time = !self.queueing.takes_time() && !is_slowed;
         needs_no_time
@@ -81,6 +92,7 @@ impl Kernel {
         sink: &mut TraceSink,
     ) -> Option<PendingEvent> {
         let node = &self.nodes[me.index()];
+        // A retired node is the second instance of a Byzantine node whose fault has healed.
         if node.is_retired {
             self.discard(&pending);
             return None;
@@ -110,6 +122,7 @@ impl Kernel {
             self.drop_at_receiver(envelope, DropReason::Overflow, paused_by, sink);
             return;
         }
+        // Blame the pause for a message's delay. Mark a timer as expired but not yet handled.
         match &mut pending {
             PendingEvent::Deliver(envelope) => envelope.delayed_by = paused_by,
             PendingEvent::Timer { timer, .. } => {
@@ -133,6 +146,8 @@ impl Kernel {
         self.drop_message(envelope, why, primitive, sink)
     }
 
+    /// Passes a message to its receiver, unless a fault at the receiver drops, delays or rejects
+    /// it.
     #[inline]
     pub(crate) fn deliver(&mut self, mut envelope: Envelope, sink: &mut TraceSink) {
         if let Some((fault, applied)) = self.omitted_on_receipt(&envelope) {
@@ -164,6 +179,7 @@ impl Kernel {
             let counters = &mut self.nodes[to.index()].counters;
             counters.received += 1;
             counters.requests += u64::from(matches!(payload, Payload::Request(..)));
+            // A "poisoned" node has a misconfiguration that crashes it on any input.
             if self.crash_if_poisoned(to, sink) {
                 return self.discard_payload(payload);
             }
@@ -216,6 +232,7 @@ impl Kernel {
             Payload::Health(HealthMessage::Ping(serial)) if to.is_node() => {
                 self.answer_ping(to, from, serial, handled, sink);
             }
+            // Other health messages mean nothing to a node.
             Payload::Health(_) if to.is_node() => {}
             Payload::Health(health_message) => {
                 let event = ClientEvent::Heard { from, aside: health_message };
@@ -236,6 +253,7 @@ impl Kernel {
     /// an active fault that drops or delays requests, or if such a fault has already delayed this
     /// request.
     fn may_be_gray(&self, envelope: &Envelope) -> bool {
+        // Between services, protocol messages can be requests too.
         let may_be_request =
             matches!(envelope.payload, Payload::Request(..)) || self.is_service_graph;
         if !may_be_request || !envelope.to.is_node() {
@@ -255,6 +273,7 @@ impl Kernel {
     ) -> Option<Envelope> {
         let Envelope { from, to, identity, .. } = request;
         let node = &self.nodes[to.index()];
+        // A delayed request comes through here again when its delay ends.
         if let Some(incarnation) = request.delayed_in_incarnation {
             if incarnation == node.incarnation {
                 return Some(request);
@@ -266,6 +285,7 @@ impl Kernel {
         }
         let mut delay = Span::ZERO;
         for active in &node.faults.gray_faults {
+            // A gray fault with no delay drops the request instead.
             let drops = active.delay == Span::ZERO;
             let key = identity.child(if drops { draws::GRAY_DROP } else { draws::GRAY_DELAY });
             if !self.rng.hits(key, Purpose::Fault(active.fault.0), active.rate) {
@@ -294,6 +314,7 @@ impl Kernel {
     /// If the timer has been postponed, queues the entry again for the new time.
     fn check_timer_entry(&mut self, me: Address, timer: TimerKey) -> bool {
         let armed = self.program.armed(me.index(), timer);
+        // Disarming a timer, or moving it earlier, leaves a stale entry in the queue.
         let Some(armed) = armed.filter(|armed| armed.scheduled_for == self.now) else {
             self.program.release_timer_key(timer);
             return false;
@@ -344,6 +365,8 @@ impl Kernel {
         self.step_client(me, ClientEvent::Timeout(timer), HandledEvent { record, identity }, sink);
     }
 
+    /// Acknowledges a node's writes up to `write_id`, sends the messages that waited for them, and
+    /// tells the protocol. `saved` is the trace record of the write.
     pub(crate) fn complete_sync(
         &mut self,
         me: Address,
@@ -352,6 +375,8 @@ impl Kernel {
         identity: Identity,
         sink: &mut TraceSink,
     ) {
+        // An acknowledged write stays in a volatile cache for a while if the disk is misconfigured,
+        // or if fsync is off. Otherwise it is durable at once.
         let flush_fault = self.flush_delay(me);
         let writeback = self.safeguards.skips_fsync.then_some(WRITEBACK_DELAY);
         let time_in_cache = flush_fault.map(|(delay, _)| delay).or(writeback);

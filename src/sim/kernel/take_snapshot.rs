@@ -1,4 +1,15 @@
-//! Builds read-only snapshots of a world for display.
+//! Builds read-only snapshots of a world for display, and summaries of messages.
+//!
+//! A `MessageSummary` is a message's kind and four numbers. The `describe_*` functions pack the
+//! messages that all protocols share, and `asks` and `answers` unpack them:
+//!
+//! |Kind|Message|Numbers|
+//! |---|---|---|
+//! |`CALL`|Client request|Serial number, key, 1 for a write, written value|
+//! |`ANSWER`|Response|Serial number, outcome code, value read or node redirected to|
+//! |`PING`, `PONG`|Health check|Serial number|
+//! |`REPORT`|A monitor's observation|Node, latency|
+//! |`JUDGEMENT`|A monitor's verdict|Node, 1 if unhealthy|
 
 use super::Kernel;
 use super::faults::corruption::{CHECKSUM, SCRUB};
@@ -9,7 +20,6 @@ use crate::sim::address::Address;
 use crate::sim::client::{
     ANSWER, CALL, CallId, HealthMessage, JUDGEMENT, Op, Outcome, PING, PONG, REPORT,
 };
-use crate::sim::collections::Sort;
 use crate::sim::model::network::LinkImpairment;
 use crate::sim::model::node_runtime_state::{Node, ProcessState};
 use crate::sim::model::work_queue::INBOX_FIRST;
@@ -27,6 +37,8 @@ fn describe_request(call: CallId, op: Op) -> MessageSummary {
     MessageSummary::new(&CALL, [u64::from(call.serial), op.key(), writes, value])
 }
 
+/// Summarizes a response. `MessageSummary::answers` must decode the same outcome codes. A redirect
+/// to node 0 names no node.
 pub(crate) fn describe_response(call: CallId, outcome: Outcome) -> MessageSummary {
     let (kind, number) = match outcome {
         Outcome::Read(None) => (0, 0),
@@ -94,7 +106,7 @@ impl Kernel {
     pub(super) fn build_snapshot(&self) -> WorldSnapshot {
         let mut flights: Vec<Flight> =
             self.pending().filter_map(|(due, event)| self.in_flight_message(due, event)).collect();
-        flights.order_by_key(|flight| (flight.due, flight.sent));
+        flights.sort_by_key(|flight| (flight.due, flight.sent));
         let links = self.link_faults.list().into_iter().map(|(from, to, overlay)| LinkSnapshot {
             from,
             to,
@@ -126,6 +138,8 @@ impl Kernel {
         }
         switches.extend(self.queueing.switches());
 
+        // The remaining settings are listed only if a fault makes them relevant, or if they are not
+        // at their default.
         if self.faults.values().any(|fault| fault.bake_time.is_some()) {
             switches.push((STAGED_ROLLOUT, self.checks_rollouts));
         }
@@ -136,6 +150,7 @@ impl Kernel {
         if safeguards.skips_fsync {
             switches.push((FSYNC, false));
         }
+        // Protocol rules are on by default. Scripts and manual mode list them all.
         for rule in self.rules {
             let on = self.program.follows(rule);
             if !on || self.director.is_some() {
@@ -145,6 +160,7 @@ impl Kernel {
         let is_paused_or_slow = |node: &Node| {
             node.process_state == ProcessState::Paused || !node.faults.slowdowns.is_empty()
         };
+        // This setting orders the messages and timers that pile up at a paused or slow node.
         if safeguards.timers_first || self.nodes.iter().any(is_paused_or_slow) {
             switches.push((INBOX_FIRST, !safeguards.timers_first));
         }
@@ -175,7 +191,7 @@ impl Kernel {
             return Vec::new();
         }
         let mut timers = self.program.timers(who.index());
-        timers.order_by_key(|timer| (timer.due, timer.name));
+        timers.sort_by_key(|timer| (timer.due, timer.name));
         timers
     }
 

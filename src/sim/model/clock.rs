@@ -24,8 +24,8 @@ impl Clock {
     /// Returns the offset from true time, in microseconds.
     pub fn offset_us(&self, now: Instant) -> i64 {
         let elapsed = i128::from(now.since(self.drift_changed_at).0);
-        let drifted = elapsed * i128::from(self.drift_ppm) / 1_000_000;
-        self.offset_us + drifted as i64
+        let drifted_us = elapsed * i128::from(self.drift_ppm) / 1_000_000;
+        self.offset_us + drifted_us as i64
     }
 
     /// Returns the drift in parts per million.
@@ -61,8 +61,8 @@ impl Clock {
         if self.drift_ppm == 0 {
             return local;
         }
-        let speed = i64::from(1_000_000 + self.drift_ppm) as u128;
-        Span((u128::from(local.0) * 1_000_000).div_ceil(speed) as u64)
+        let speed_ppm = i64::from(1_000_000 + self.drift_ppm) as u128;
+        Span((u128::from(local.0) * 1_000_000).div_ceil(speed_ppm) as u64)
     }
 
     /// Makes the clock jump by `step_us` microseconds, which may be negative.

@@ -2,6 +2,17 @@
 //!
 //! A correct disk acknowledges a write once it is durable. A disk with a volatile cache
 //! acknowledges it earlier. The two are indistinguishable until the power fails.
+//!
+//! A write is a `P::Delta`, a change to the protocol's durable state `P::Stable`. It takes one of
+//! two paths, and the node sees an acknowledgement as soon as it leaves `pending`:
+//!
+//! ```text
+//! write ──> pending ────────────── sync ──────────────> stable
+//!              └───── cache ──> cached ──── settle ───────┘
+//! ```
+//!
+//! No timer flushes the cache. Instead, an operation that depends on the durable state first calls
+//! `settle` to flush the writes that are due.
 
 use std::collections::VecDeque;
 
@@ -42,7 +53,8 @@ pub struct Disk<P: Protocol> {
     /// An intact copy of the durable state, as a mirror disk would hold, used to repair corruption.
     /// `None` unless a bit has been flipped.
     mirror: Option<P::Stable>,
-    /// The latest write before the last crash, if that crash kept the pending writes.
+    /// The latest write before the last crash, if that crash kept the pending writes. It tells the
+    /// restarted node which writes survived without having been acknowledged.
     kept_up_to: Option<WriteId>,
 }
 
@@ -63,12 +75,11 @@ impl<P: Protocol> Clone for Disk<P> {
 impl<P: Protocol> Disk<P> {
     /// Creates a disk with the given initial contents.
     pub fn new(stable: Option<P::Stable>, durability: CrashDurability) -> Self {
-        let (pending, cached) = (VecDeque::new(), VecDeque::new());
         Disk {
             stable,
-            pending,
+            pending: VecDeque::new(),
             synced: WriteId(0),
-            cached,
+            cached: VecDeque::new(),
             mood: durability,
             mirror: None,
             kept_up_to: None,
@@ -114,7 +125,8 @@ impl<P: Protocol> Disk<P> {
     /// Flushes the cache, then persists and acknowledges all writes up to `up_to`. Returns whether
     /// any write was newly acknowledged.
     pub fn sync(&mut self, up_to: WriteId) -> bool {
-        self.settle(Instant(u64::MAX));
+        let end_of_time = Instant(u64::MAX);
+        self.settle(end_of_time);
         let before = self.synced;
         while self.synced < up_to {
             let Some(delta) = self.pending.pop_front() else { break };
@@ -146,8 +158,8 @@ impl<P: Protocol> Disk<P> {
 
     fn persist(&mut self, delta: &P::Delta) {
         P::persist(self.stable.get_or_insert_default(), delta);
-        if let Some(sound) = &mut self.mirror {
-            P::persist(sound, delta);
+        if let Some(mirror) = &mut self.mirror {
+            P::persist(mirror, delta);
         }
     }
 
@@ -162,15 +174,16 @@ impl<P: Protocol> Disk<P> {
         flipped
     }
 
-    /// Returns whether the durable state passes its checksum.
+    /// Returns whether the durable state passes its checksum. No checksum is computed: the mirror
+    /// exists exactly while the state is corrupt.
     pub fn is_sound(&self) -> bool {
         self.mirror.is_none()
     }
 
     /// Repairs corruption by restoring the mirror's copy.
     pub fn repair(&mut self) {
-        if let Some(sound) = self.mirror.take() {
-            self.stable = Some(sound);
+        if let Some(mirror) = self.mirror.take() {
+            self.stable = Some(mirror);
         }
     }
 
@@ -179,33 +192,41 @@ impl<P: Protocol> Disk<P> {
         self.settle(now);
         let written = self.written();
         self.kept_up_to = (self.mood == CrashDurability::Durable).then_some(written);
-        let gone = match self.mood {
+        let lost_writes = match self.mood {
             CrashDurability::Durable => {
                 self.sync(written);
                 0
             }
             CrashDurability::UnsyncedLost => (self.cached.len() + self.pending.len()) as u64,
             CrashDurability::Wiped => {
-                let all = written.0 + u64::from(self.stable.is_some());
-                (self.stable, self.mirror) = (None, None);
-                all
+                // Every write since the node started is lost, and the durable state counts as one
+                // more.
+                let lost = if self.stable.is_some() { written.0 + 1 } else { written.0 };
+                self.stable = None;
+                self.mirror = None;
+                lost
             }
         };
+
         self.pending.clear();
         self.cached.clear();
+        // Sequence numbers start again after a restart.
         self.synced = WriteId(0);
-        gone
+        lost_writes
     }
 }
 
 /// The object-safe interface through which the kernel uses a disk.
 pub(crate) trait AnyDisk {
-    /// Acknowledges all writes up to sequence number `up_to`. If `cached` is `Some(time)`, they
-    /// stay in the disk's volatile cache until `time`. If it is `None`, they become durable
-    /// immediately. Returns the latest acknowledged sequence number, or `None` if there was no new
-    /// write.
-    fn confirm(&mut self, now: Instant, up_to: WriteId, cached: Option<Instant>)
-    -> Option<WriteId>;
+    /// Acknowledges all writes up to sequence number `up_to`. They stay in the disk's volatile
+    /// cache until `cached_until`, or become durable immediately if that is `None`. Returns the
+    /// latest acknowledged sequence number, or `None` if there was no new write.
+    fn confirm(
+        &mut self,
+        now: Instant,
+        up_to: WriteId,
+        cached_until: Option<Instant>,
+    ) -> Option<WriteId>;
     /// Simulates a crash, in which `durability` decides which writes survive. Returns the number of
     /// writes lost.
     fn crash_in(&mut self, durability: CrashDurability, now: Instant) -> u64;
@@ -222,16 +243,16 @@ impl<P: Protocol> AnyDisk for Disk<P> {
         &mut self,
         now: Instant,
         up_to: WriteId,
-        cached: Option<Instant>,
+        cached_until: Option<Instant>,
     ) -> Option<WriteId> {
-        let confirmed = match cached {
+        let has_new_writes = match cached_until {
             Some(due) => {
                 self.settle(now);
                 self.cache(up_to, due)
             }
             None => self.sync(up_to),
         };
-        confirmed.then_some(self.synced)
+        has_new_writes.then_some(self.synced)
     }
 
     fn crash_in(&mut self, durability: CrashDurability, now: Instant) -> u64 {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
@@ -56,15 +57,15 @@ impl NodeLocation {
             Domain::Region => &[&self.region],
             Domain::Version => &[&self.version],
         };
-        let given = parts.iter().filter(|part| !part.is_empty()).map(|part| part.as_str());
-        given.collect::<Vec<_>>().join(".")
+        parts.iter().filter(|part| !part.is_empty()).join(".")
     }
 
     /// Returns whether this location is in the domain called `name`. Leading components of the name
     /// may be omitted, so `a.1` matches the rack `eu.a.1`.
     pub fn is_in(&self, domain: Domain, name: &str) -> bool {
-        let whole = self.name(domain);
-        whole == name || whole.strip_suffix(name).is_some_and(|rest| rest.ends_with('.'))
+        let full_name = self.name(domain);
+        full_name == name
+            || full_name.strip_suffix(name).is_some_and(|prefix| prefix.ends_with('.'))
     }
 }
 
@@ -84,14 +85,15 @@ pub enum Distance {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Topology {
     locations: Arc<[NodeLocation]>,
-    flat: bool,
+    is_single_zone: bool,
 }
 
 impl Topology {
     /// Creates a topology from the nodes' locations, in node order.
-    pub fn new(places: Vec<NodeLocation>) -> Topology {
-        let flat = places.windows(2).all(|p| p[0].zone == p[1].zone && p[0].region == p[1].region);
-        Topology { locations: places.into(), flat }
+    pub fn new(locations: Vec<NodeLocation>) -> Topology {
+        let is_single_zone =
+            locations.iter().map(|location| (&location.region, &location.zone)).all_equal();
+        Topology { locations: locations.into(), is_single_zone }
     }
 
     /// Returns the locations of all nodes, in node order.
@@ -100,33 +102,35 @@ impl Topology {
     }
 
     /// Returns a node's location, or `None` for a client, a monitor or a node without one.
-    pub fn place(&self, who: Address) -> Option<&NodeLocation> {
-        who.node().and_then(|_| self.locations.get(who.index()))
+    pub fn place(&self, address: Address) -> Option<&NodeLocation> {
+        if address.is_node() { self.locations.get(address.index()) } else { None }
     }
 
-    /// Returns the nodes in `1..=nodes` that belong to the named domain.
-    pub fn named(&self, domain: Domain, name: &str, nodes: u16) -> Vec<Address> {
-        let all = (1..=nodes).map(Address::Node);
-        all.filter(|who| self.place_or_default(*who).is_in(domain, name)).collect()
+    /// Returns the nodes in `1..=node_count` that belong to the named domain.
+    pub fn named(&self, domain: Domain, name: &str, node_count: u16) -> Vec<Address> {
+        let all_nodes = (1..=node_count).map(Address::Node);
+        all_nodes.filter(|node| self.location_or_default(*node).is_in(domain, name)).collect()
     }
 
-    /// Returns the nodes in `1..=nodes` that share a failure domain with any of the given nodes,
-    /// including those nodes themselves.
-    pub fn sharing(&self, domain: Domain, target: &[Address], nodes: u16) -> Vec<Address> {
-        let theirs: Vec<String> =
-            target.iter().map(|who| self.place_or_default(*who).name(domain)).collect();
-        let all = (1..=nodes).map(Address::Node);
-        all.filter(|who| theirs.contains(&self.place_or_default(*who).name(domain))).collect()
+    /// Returns the nodes in `1..=node_count` that share a failure domain with any of the given
+    /// nodes, including those nodes themselves.
+    pub fn sharing(&self, domain: Domain, targets: &[Address], node_count: u16) -> Vec<Address> {
+        let target_domains: Vec<String> =
+            targets.iter().map(|node| self.location_or_default(*node).name(domain)).collect();
+        let all_nodes = (1..=node_count).map(Address::Node);
+        all_nodes
+            .filter(|node| target_domains.contains(&self.location_or_default(*node).name(domain)))
+            .collect()
     }
 
-    fn place_or_default(&self, who: Address) -> NodeLocation {
-        self.place(who).cloned().unwrap_or_default()
+    fn location_or_default(&self, node: Address) -> NodeLocation {
+        self.place(node).cloned().unwrap_or_default()
     }
 
     /// Returns whether two addresses are in the same zone, in different zones or in different
     /// regions.
     pub fn distance(&self, a: Address, b: Address) -> Distance {
-        if self.flat {
+        if self.is_single_zone {
             return Distance::Near;
         }
         match (self.place(a), self.place(b)) {

@@ -2,6 +2,10 @@
 //!
 //! Links do not preserve order. As with datagrams, a message with a longer latency can be
 //! overtaken.
+//!
+//! `Network` describes the healthy links. A fault adds a `LinkImpairment` on top of that. An
+//! *overlay* is such an impairment together with the fault that caused it, and one link can have
+//! several.
 
 use std::sync::Arc;
 
@@ -9,7 +13,6 @@ use super::failure_domains::{Distance, Topology};
 #[doc(hidden)]
 pub use crate::compat::types::sim_model_network::*;
 use crate::sim::address::Address;
-use crate::sim::collections::Sort;
 use crate::sim::injection::fault_primitive::FaultId;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::time::{Rate, Span};
@@ -37,6 +40,8 @@ pub const TAIL_STEPS: u64 = 1 << 24;
 /// Converts `drawn`, uniform in `1..=TAIL_STEPS`, to an exponentially distributed duration with the
 /// given mean.
 pub fn tail(drawn: u64, mean: Span) -> Span {
+    // Inverse transform sampling: if `share` is uniform in (0, 1], `-ln(share)` is exponentially
+    // distributed with mean 1.
     let share = drawn as f64 / TAIL_STEPS as f64;
     Span(libm::round(-libm::log(share) * mean.0 as f64) as u64)
 }
@@ -137,12 +142,12 @@ impl Network {
         if self.cross_zone.is_none() && self.cross_region.is_none() {
             return &self.latency;
         }
-        let far = match topology.distance(a, b) {
+        let remote_latency = match topology.distance(a, b) {
             Distance::Near => None,
             Distance::CrossZone => self.cross_zone.as_ref(),
             Distance::CrossRegion => self.cross_region.as_ref().or(self.cross_zone.as_ref()),
         };
-        far.unwrap_or(&self.latency)
+        remote_latency.unwrap_or(&self.latency)
     }
 }
 
@@ -157,46 +162,50 @@ pub struct Overlay {
     pub fate: LinkImpairment,
 }
 
-/// A set of addresses, stored as a bitset for constant-time lookup.
+/// A set of addresses, stored as a bitset for constant-time lookup. The three kinds of address are
+/// interleaved, so the bits stand for n1, c1, m1, n2, c2, m2 and so on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct AddressSet(Arc<[u64]>);
 
 impl AddressSet {
     fn new(members: &[Address]) -> AddressSet {
-        let last = members.iter().map(|who| AddressSet::bit(*who)).max().unwrap_or(0);
-        let mut words = vec![0; last / 64 + 1];
-        for who in members {
-            let bit = AddressSet::bit(*who);
+        let highest_bit =
+            members.iter().map(|address| AddressSet::bit(*address)).max().unwrap_or(0);
+        let mut words = vec![0; highest_bit / 64 + 1];
+        for address in members {
+            let bit = AddressSet::bit(*address);
             words[bit / 64] |= 1 << (bit % 64);
         }
         AddressSet(words.into())
     }
 
-    fn bit(who: Address) -> usize {
-        let kind = match who {
+    fn bit(address: Address) -> usize {
+        let kind = match address {
             Address::Node(_) => 0,
             Address::Client(_) => 1,
             Address::Monitor(_) => 2,
         };
-        who.index() * 3 + kind
+        address.index() * 3 + kind
     }
 
-    fn contains(&self, who: Address) -> bool {
-        let bit = AddressSet::bit(who);
-        self.0.get(bit / 64).is_some_and(|word| word & 1 << (bit % 64) != 0)
+    fn contains(&self, address: Address) -> bool {
+        let bit = AddressSet::bit(address);
+        self.0.get(bit / 64).is_some_and(|word| word & (1 << (bit % 64)) != 0)
     }
 
     fn members(&self) -> impl Iterator<Item = Address> {
-        let bits = self.0.len() * 64;
-        let all = (0..bits).map(|bit| {
-            let number = (bit / 3 + 1) as u16;
-            match bit % 3 {
-                0 => Address::Node(number),
-                1 => Address::Client(number),
-                _ => Address::Monitor(number),
-            }
-        });
-        all.filter(|who| self.contains(*who))
+        let bit_count = self.0.len() * 64;
+        (0..bit_count).map(AddressSet::address_at).filter(|address| self.contains(*address))
+    }
+
+    /// The inverse of `bit`.
+    fn address_at(bit: usize) -> Address {
+        let number = (bit / 3 + 1) as u16;
+        match bit % 3 {
+            0 => Address::Node(number),
+            1 => Address::Client(number),
+            _ => Address::Monitor(number),
+        }
     }
 }
 
@@ -206,6 +215,13 @@ struct LinkFault {
     from: AddressSet,
     to: AddressSet,
     overlay: Overlay,
+}
+
+impl LinkFault {
+    #[inline]
+    fn covers(&self, from: Address, to: Address) -> bool {
+        self.from.contains(from) && self.to.contains(to) && from != to
+    }
 }
 
 /// All active link faults, oldest first.
@@ -228,14 +244,12 @@ impl Overlays {
 
     /// Removes all impairments caused by `fault`.
     pub fn release(&mut self, fault: FaultId) {
-        self.0.retain(|hold| hold.overlay.fault != fault);
+        self.0.retain(|link_fault| link_fault.overlay.fault != fault);
     }
 
     /// Iterates over the impairments of a directed link, oldest first.
     pub fn on(&self, from: Address, to: Address) -> impl Iterator<Item = &Overlay> {
-        let holds =
-            self.0.iter().filter(move |hold| hold.from.contains(from) && hold.to.contains(to));
-        holds.map(|hold| &hold.overlay).filter(move |_| from != to)
+        self.0.iter().filter(move |fault| fault.covers(from, to)).map(|fault| &fault.overlay)
     }
 
     /// Returns one entry per link and impairment, sorted by sender and receiver.
@@ -247,7 +261,7 @@ impl Overlays {
                 links.extend(receivers.map(|receiver| (sender, receiver, overlay)));
             }
         }
-        links.order_by_key(|(from, to, _)| (*from, *to));
+        links.sort_by_key(|(from, to, _)| (*from, *to));
         links
     }
 }

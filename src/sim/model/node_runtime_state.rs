@@ -1,4 +1,8 @@
 //! The kernel's state for one node: its clock, process state, queues and active faults.
+//!
+//! The *kernel* is the protocol-independent core of the simulator. Many fields here hold an
+//! `EventId`, which points to a record in the trace. These let later records cite their causes,
+//! such as the dropped message behind a timeout.
 
 use std::collections::VecDeque;
 
@@ -105,12 +109,12 @@ impl ArmedTimer {
     /// existing entry in the event queue, because that entry is still pending and is not later than
     /// the new expiry.
     pub fn reschedule(&mut self, armed: &ArmedTimer) -> bool {
-        let keeps = self.scheduled_for <= armed.due && self.scheduled_for > armed.armed_at;
-        *self = ArmedTimer {
-            scheduled_for: if keeps { self.scheduled_for } else { armed.due },
-            ..*armed
-        };
-        keeps
+        let now = armed.armed_at;
+        let is_entry_pending = self.scheduled_for > now;
+        let keeps_entry = is_entry_pending && self.scheduled_for <= armed.due;
+        let scheduled_for = if keeps_entry { self.scheduled_for } else { armed.due };
+        *self = ArmedTimer { scheduled_for, ..*armed };
+        keeps_entry
     }
 }
 
@@ -157,9 +161,12 @@ pub(crate) struct Node {
     /// Sequence number of the node's latest disk write, whether or not the disk has acknowledged
     /// it.
     pub last_write: WriteId,
+    /// Sequence number of the latest write that the disk has acknowledged.
     pub last_synced: WriteId,
-    /// The latest write that was issued during a disk fault. It can outlast that fault.
+    /// The latest write that was issued during a disk fault. The disk counts as slow until this
+    /// write is acknowledged, even if the fault heals first.
     pub last_delayed_write: WriteId,
+    /// Outgoing messages that wait for earlier writes to be acknowledged.
     pub held_messages: VecDeque<HeldMessage>,
     /// When the latest write will be durable.
     pub sync_due: Instant,
@@ -173,6 +180,7 @@ pub(crate) struct Node {
     /// Whether the trace already records that the bulkhead protected peer traffic during the
     /// current overload. Prevents repeated reports.
     pub bulkhead_reported: bool,
+    /// Recently lost or delayed messages, at most `LOSSES_MAX`.
     pub missed_messages: VecDeque<MissedMessage>,
     /// The faults active on this node.
     pub faults: ActiveFaults,
@@ -236,7 +244,8 @@ impl Node {
         self.impaired_since.map(|(_, event)| event)
     }
 
-    /// Activates a fault primitive that affects only this node.
+    /// Activates a fault primitive that affects only this node. `applied` is the trace record of
+    /// the primitive being applied.
     pub fn activate(
         &mut self,
         fault: FaultId,
@@ -246,11 +255,12 @@ impl Node {
     ) {
         self.faults.add(fault, applied, primitive);
         match primitive {
-            FaultPrimitive::Disk { mood, .. } => {
-                self.durability = self
-                    .faults
-                    .worst_durability()
-                    .map_or(*mood, |worst| worst.durability.max(*mood));
+            FaultPrimitive::Disk { mood: durability, .. } => {
+                // If several disk faults are active, the mode that loses the most writes applies.
+                self.durability = match self.faults.worst_durability() {
+                    Some(worst) => worst.durability.max(*durability),
+                    None => *durability,
+                };
             }
             FaultPrimitive::Clock { step_us, .. } => {
                 self.clock.step(*step_us);

@@ -5,6 +5,11 @@
 //! events share one queue, so a flood of requests delays heartbeats. With one, requests have their
 //! own queue and worker. A node with zero service time bypasses the queues and generates no extra
 //! events.
+//!
+//! An event's path starts in `Kernel::enqueue_or_pass`. When a worker takes it, a `WorkDone` event
+//! is scheduled for the end of its service time. `Kernel::finish_work` then hands it to
+//! `Kernel::process_now`, which runs its handler. Throughout, `me` is the node that owns the queue,
+//! and `worker` is the index of the queue and its worker.
 
 use std::collections::VecDeque;
 
@@ -81,22 +86,17 @@ impl Service {
     /// `capacity_limit` always exists. The other settings exist only if a service time is nonzero.
     pub fn set(&mut self, switch: &str, on: bool) -> bool {
         if switch == CAPACITY_LIMIT {
-            (self.call, self.room) = if on {
-                (LIMITED_SERVICE_TIME, LIMITED_QUEUE_LEN)
-            } else {
-                (Span::ZERO, INBOX_MAX)
-            };
+            self.call = if on { LIMITED_SERVICE_TIME } else { Span::ZERO };
+            self.room = if on { LIMITED_QUEUE_LEN } else { INBOX_MAX };
             return true;
         }
-        let place = match switch {
-            SHEDDING => &mut self.shedding,
-            BULKHEAD => &mut self.bulkhead,
-            DEADLINES => &mut self.deadlines,
+        match switch {
+            SHEDDING => self.shedding = on,
+            BULKHEAD => self.bulkhead = on,
+            DEADLINES => self.deadlines = on,
             _ => return false,
-        };
-        let (call, message) = (self.call, self.message);
-        *place = on;
-        call > Span::ZERO || message > Span::ZERO
+        }
+        self.takes_time()
     }
 
     /// Returns the name and value of the load shedding, bulkhead and deadline settings. Empty if
@@ -136,7 +136,7 @@ impl Worker {
 
     /// Returns the number of events, including the one being processed.
     pub fn len(&self) -> usize {
-        self.waiting.len() + usize::from(self.current.is_some())
+        if self.is_idle() { self.waiting.len() } else { self.waiting.len() + 1 }
     }
 
     /// Iterates over the current and waiting events.
@@ -150,9 +150,13 @@ impl Worker {
 
     /// Dequeues the oldest event, or the oldest timer if `timers_first` is set and there is one.
     fn dequeue(&mut self, timers_first: bool) -> Option<PendingEvent> {
-        let is_timer = |pending: &PendingEvent| matches!(pending, PendingEvent::Timer { .. });
-        let timer = self.waiting.iter().position(is_timer).filter(|_| timers_first);
-        self.waiting.remove(timer.unwrap_or(0))
+        if timers_first
+            && let Some(index) =
+                self.waiting.iter().position(|event| matches!(event, PendingEvent::Timer { .. }))
+        {
+            return self.waiting.remove(index);
+        }
+        self.waiting.pop_front()
     }
 
     /// If this worker is processing a message, returns the ID of the trace event that sent it.
@@ -176,7 +180,76 @@ impl Node {
     }
 }
 
+fn bypasses_queue(pending: &PendingEvent) -> bool {
+    match pending {
+        // A message that a gray fault has delayed was already dequeued once.
+        PendingEvent::Deliver(envelope) => envelope.delayed_in_incarnation.is_some(),
+        PendingEvent::Timer { .. } => false,
+        // A slow node does not slow its disk.
+        _ => true,
+    }
+}
+
 impl Kernel {
+    /// Queues an event at a running node. Returns the event if it can be processed immediately.
+    pub(crate) fn enqueue_or_pass(
+        &mut self,
+        me: Address,
+        mut pending: PendingEvent,
+        sink: &mut TraceSink,
+    ) -> Option<PendingEvent> {
+        if bypasses_queue(&pending) {
+            return Some(pending);
+        }
+
+        let worker = self.queue_index(&pending);
+        let service_time = self.service_time(me, &pending);
+        // If a fault slows the node, report this event as one that the fault has affected. The UI
+        // uses that to show when the fault first acted.
+        let slowed_by =
+            self.nodes[me.index()].faults.slowdowns.last().map(|slowdown| slowdown.applied);
+        if slowed_by.is_some()
+            && service_time > Span::ZERO
+            && let Some(origin) = self.queued_event_origin(me, &pending)
+        {
+            self.note_influence(origin, slowed_by);
+        }
+
+        let queue = &mut self.nodes[me.index()].workers[worker];
+        if queue.is_idle() && service_time == Span::ZERO {
+            return Some(pending);
+        }
+
+        // The event will be handled late. Record why, so that the trace can cite the cause.
+        let delayed_by = slowed_by.or(queue.current_message());
+        match &mut pending {
+            PendingEvent::Deliver(envelope) => {
+                let is_full = queue.waiting.len() >= self.queueing.room;
+                if is_full {
+                    self.handle_overflow(me, worker, envelope, sink);
+                    return None;
+                }
+                envelope.delayed_by = delayed_by.or(envelope.delayed_by);
+            }
+            PendingEvent::Timer { timer, .. } => {
+                let armed =
+                    self.program.armed(me.index(), *timer).expect("a timer that runs out is armed");
+                // Mark the timer as expired but not yet handled. Rearming it overwrites the mark,
+                // which is how `discard_if_stale_timer` detects a stale queue entry.
+                armed.scheduled_for = ArmedTimer::PARKED;
+                armed.delayed_by = delayed_by;
+            }
+            _ => {}
+        }
+
+        if queue.is_idle() {
+            self.begin_work(me, worker, pending, service_time);
+        } else {
+            queue.waiting.push_back(pending);
+        }
+        None
+    }
+
     fn queue_index(&self, pending: &PendingEvent) -> usize {
         if pending.is_client_request() && self.queueing.bulkhead {
             REQUEST_QUEUE
@@ -186,73 +259,39 @@ impl Kernel {
     }
 
     fn service_time(&self, me: Address, pending: &PendingEvent) -> Span {
-        let own = match pending {
+        let base_time = match pending {
             PendingEvent::Deliver(_) if pending.is_client_request() => self.queueing.call,
             PendingEvent::Deliver(_) => self.queueing.message,
             _ => Span::ZERO,
         };
-        self.nodes[me.index()].faults.processing_time(own)
+        self.nodes[me.index()].faults.processing_time(base_time)
     }
 
-    /// Queues an event at a running node. Returns the event if it can be processed immediately.
-    pub(crate) fn enqueue_or_pass(
+    /// Returns the trace event that sent a message or armed a timer.
+    fn queued_event_origin(&mut self, me: Address, pending: &PendingEvent) -> Option<EventId> {
+        match pending {
+            PendingEvent::Deliver(envelope) => Some(envelope.sent),
+            PendingEvent::Timer { timer, .. } => {
+                self.program.armed(me.index(), *timer).map(|armed| armed.armed_by.id())
+            }
+            _ => None,
+        }
+    }
+
+    fn begin_work(
         &mut self,
         me: Address,
-        mut pending: PendingEvent,
-        sink: &mut TraceSink,
-    ) -> Option<PendingEvent> {
-        if !matches!(pending, PendingEvent::Deliver(_) | PendingEvent::Timer { .. }) {
-            return Some(pending); // a disk is not slowed
-        }
-        if let PendingEvent::Deliver(Envelope { delayed_in_incarnation: Some(_), .. }) = pending {
-            return Some(pending); // Already dequeued once, then delayed by a gray fault.
-        }
-        let (worker, cost) = (self.queue_index(&pending), self.service_time(me, &pending));
-        let slowed_by =
-            self.nodes[me.index()].faults.slowdowns.last().map(|service| service.applied);
-        if slowed_by.is_some() && cost > Span::ZERO {
-            let origin = match pending {
-                PendingEvent::Deliver(ref envelope) => Some(envelope.sent),
-                PendingEvent::Timer { timer, .. } => {
-                    self.program.armed(me.index(), timer).map(|it| it.armed_by.id())
-                }
-                _ => None,
-            };
-            origin.inspect(|it| self.note_influence(*it, slowed_by));
-        }
-        let queue = &mut self.nodes[me.index()].workers[worker];
-        if queue.is_idle() && cost == Span::ZERO {
-            return Some(pending);
-        }
-        let late = slowed_by.or(queue.current_message());
-        match &mut pending {
-            PendingEvent::Deliver(envelope) => {
-                if queue.waiting.len() >= self.queueing.room {
-                    self.handle_overflow(me, worker, envelope, sink);
-                    return None;
-                }
-                envelope.delayed_by = late.or(envelope.delayed_by);
-            }
-            PendingEvent::Timer { timer, .. } => {
-                let armed = self.program.armed(me.index(), *timer);
-                let armed = armed.expect("a timer that runs out is armed");
-                (armed.scheduled_for, armed.delayed_by) = (ArmedTimer::PARKED, late);
-            }
-            _ => {}
-        }
-        if queue.is_idle() {
-            self.begin_work(me, worker, pending, cost);
-        } else {
-            queue.waiting.push_back(pending);
-        }
-        None
-    }
-
-    fn begin_work(&mut self, me: Address, worker: usize, pending: PendingEvent, cost: Span) {
+        worker: usize,
+        pending: PendingEvent,
+        service_time: Span,
+    ) {
         let node = &mut self.nodes[me.index()];
         node.workers[worker].current = Some(pending);
         let incarnation = node.incarnation;
-        self.queue.push(self.now + cost, PendingEvent::WorkDone { node: me, worker, incarnation });
+        self.queue.push(
+            self.now + service_time,
+            PendingEvent::WorkDone { node: me, worker, incarnation },
+        );
     }
 
     /// Finishes the event that one of a node's workers is processing, and starts the next in its
@@ -265,6 +304,7 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[me.index()];
+        // The node has crashed since this work began, so the work is lost.
         if node.incarnation != incarnation {
             return;
         }
@@ -272,11 +312,15 @@ impl Kernel {
             node.workers[worker].finished_while_paused = true;
             return;
         }
-        if let Some(done) = node.workers[worker].current.take()
-            && !self.discard_if_stale_timer(me, &done)
-        {
-            self.process_now(done, sink);
+
+        if let Some(finished) = node.workers[worker].current.take() {
+            let was_discarded = self.discard_if_stale_timer(me, &finished);
+            if !was_discarded {
+                self.process_now(finished, sink);
+            }
         }
+
+        // Handling the event may have crashed the node.
         if self.nodes[me.index()].incarnation == incarnation {
             self.start_next_queued(me, worker, sink);
         }
@@ -306,8 +350,8 @@ impl Kernel {
                 self.drop_expired(me, envelope, sink);
                 continue;
             }
-            let cost = self.service_time(me, &next);
-            self.begin_work(me, worker, next, cost);
+            let service_time = self.service_time(me, &next);
+            self.begin_work(me, worker, next, service_time);
             break;
         }
         self.clear_overload(me, worker, sink);
@@ -316,12 +360,14 @@ impl Kernel {
     /// Reports the end of an overload once the queue is at most half full.
     fn clear_overload(&mut self, me: Address, worker: usize, sink: &mut TraceSink) {
         let queue = &mut self.nodes[me.index()].workers[worker];
-        if !queue.is_overloaded || queue.waiting.len() * 2 > self.queueing.room {
+        let is_over_half_full = queue.waiting.len() * 2 > self.queueing.room;
+        if !queue.is_overloaded || is_over_half_full {
             return;
         }
         queue.is_overloaded = false;
         let node = &mut self.nodes[me.index()];
         node.bulkhead_reported = false;
+        // The node is no longer impaired, unless a fault still stops or slows it.
         if node.process_state == ProcessState::Up && node.faults.has_no_slowdown() {
             node.impaired_since = None;
             self.refresh_impaired();
@@ -337,21 +383,24 @@ impl Kernel {
             && self.now.since(envelope.sent_at) >= self.queueing.patience
     }
 
-    fn drop_expired(&mut self, me: Address, call: &Envelope, sink: &mut TraceSink) {
-        let dropped = self.drop_at_receiver(call, DropReason::Expired, call.delayed_by, sink);
-        self.record_containment(me, "deadlines", call.from, dropped, sink);
+    fn drop_expired(&mut self, me: Address, request: &Envelope, sink: &mut TraceSink) {
+        let dropped = self.drop_at_receiver(request, DropReason::Expired, request.delayed_by, sink);
+        self.record_containment(me, "deadlines", request.from, dropped, sink);
     }
 
+    /// Records in the trace that a fault-tolerance mechanism, such as load shedding, *contained* an
+    /// error (kept it from spreading). `from` is the sender of the message concerned.
     pub(crate) fn record_containment(
         &mut self,
         me: Address,
-        by: &'static str,
+        mechanism: &'static str,
         from: Address,
         cause: EventId,
         sink: &mut TraceSink,
     ) {
-        let because = || Causes::from_slice(&[CausalParent::Of(cause)]);
-        self.emit(sink, Some(me), because, EventKind::Noted(ProtocolEvent::Contained { by, from }));
+        let causes = || Causes::from_slice(&[CausalParent::Of(cause)]);
+        let event = EventKind::Noted(ProtocolEvent::Contained { by: mechanism, from });
+        self.emit(sink, Some(me), causes, event);
     }
 
     /// Handles queue overflow: drops the message, and sends a rejection if it is a request and load
@@ -363,48 +412,48 @@ impl Kernel {
         envelope: &Envelope,
         sink: &mut TraceSink,
     ) {
-        let Envelope { from, sent, payload: ref load, identity, .. } = *envelope;
-        let call = if let Payload::Request(call, _) = load { Some(*call) } else { None };
-        let works_on = self.nodes[me.index()].workers[worker].current_message();
-        if !self.nodes[me.index()].workers[worker].is_overloaded {
-            self.report_overload(me, worker, (sent, works_on), sink);
+        let queue = &self.nodes[me.index()].workers[worker];
+        let blocked_by = queue.current_message();
+        if !queue.is_overloaded {
+            self.report_overload(me, worker, envelope.sent, sink);
         }
-        let Some(call) = call.filter(|_| self.queueing.shedding) else {
-            self.drop_at_receiver(envelope, DropReason::Overflow, works_on, sink);
-            return;
+
+        let call = match envelope.payload {
+            Payload::Request(call, _) if self.queueing.shedding => call,
+            _ => {
+                self.drop_at_receiver(envelope, DropReason::Overflow, blocked_by, sink);
+                return;
+            }
         };
-        let shed = self.drop_at_receiver(envelope, DropReason::Shed, works_on, sink);
-        self.record_containment(me, "load shedding", from, shed, sink);
+        let dropped = self.drop_at_receiver(envelope, DropReason::Shed, blocked_by, sink);
+        self.record_containment(me, "load shedding", envelope.from, dropped, sink);
+
         // Send the `Busy` response directly, without waiting in the node's work queue or for its
         // pending disk writes.
-        let answer = Payload::Response(call, Outcome::Busy);
-        let because = || Causes::from_slice(&[CausalParent::Of(shed)]);
-        self.transmit(
-            Envelope::new(me, from, answer, identity.child(draws::BUSY_RESPONSE)),
-            &because,
-            sink,
-        );
+        let busy = Payload::Response(call, Outcome::Busy);
+        let identity = envelope.identity.child(draws::BUSY_RESPONSE);
+        let causes = || Causes::from_slice(&[CausalParent::Of(dropped)]);
+        self.transmit(Envelope::new(me, envelope.from, busy, identity), &causes, sink);
     }
 
-    fn report_overload(
-        &mut self,
-        me: Address,
-        worker: usize,
-        (sent, works_on): (EventId, Option<EventId>),
-        sink: &mut TraceSink,
-    ) {
-        let because = || {
-            let mut causes = Causes::from_slice(&[CausalParent::Of(sent)]);
-            causes.extend(works_on.map(CausalParent::Of));
-            causes
+    /// Marks a queue as overloaded, and records that in the trace. `sent` is the trace event that
+    /// sent the message which did not fit.
+    fn report_overload(&mut self, me: Address, worker: usize, sent: EventId, sink: &mut TraceSink) {
+        let queue = &self.nodes[me.index()].workers[worker];
+        let blocked_by = queue.current_message();
+        let waiting = queue.waiting.len() as u64;
+        let causes = || match blocked_by {
+            Some(blocker) => {
+                Causes::from_slice(&[CausalParent::Of(sent), CausalParent::Of(blocker)])
+            }
+            None => Causes::from_slice(&[CausalParent::Of(sent)]),
         };
-        let waiting = self.nodes[me.index()].workers[worker].waiting.len() as u64;
-        let what = EventKind::Noted(ProtocolEvent::Overloaded { waiting });
-        let id = self.emit(sink, Some(me), because, what);
-        let now = self.now;
+        let event = EventKind::Noted(ProtocolEvent::Overloaded { waiting });
+        let overloaded = self.emit(sink, Some(me), causes, event);
+
         let node = &mut self.nodes[me.index()];
         node.workers[worker].is_overloaded = true;
-        node.impaired_since.get_or_insert((now, id));
+        node.impaired_since.get_or_insert((self.now, overloaded));
         self.refresh_impaired();
     }
 
@@ -415,14 +464,13 @@ impl Kernel {
         &mut self,
         me: Address,
         from: Address,
-        id: EventId,
+        cause: EventId,
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[me.index()];
-        if node.workers[REQUEST_QUEUE].is_overloaded
-            && !std::mem::replace(&mut node.bulkhead_reported, true)
-        {
-            self.record_containment(me, "bulkhead", from, id, sink);
+        if node.workers[REQUEST_QUEUE].is_overloaded && !node.bulkhead_reported {
+            node.bulkhead_reported = true;
+            self.record_containment(me, "bulkhead", from, cause, sink);
         }
     }
 
@@ -432,7 +480,8 @@ impl Kernel {
         let node = &mut self.nodes[me.index()];
         let incarnation = node.incarnation;
         for (worker, queue) in node.workers.iter_mut().enumerate() {
-            if std::mem::take(&mut queue.finished_while_paused) {
+            if queue.finished_while_paused {
+                queue.finished_while_paused = false;
                 self.queue.push(self.now, PendingEvent::WorkDone { node: me, worker, incarnation });
             }
         }
@@ -441,10 +490,12 @@ impl Kernel {
     /// If node `me` is processing a message, returns the ID of the trace event that sent that
     /// message. The node's queued requests are waiting behind it.
     pub(crate) fn blocking_message(&self, me: Address) -> Option<EventId> {
+        // Search in reverse, so that the worker of `REQUEST_QUEUE` comes first.
         self.nodes[me.index()].workers.iter().rev().find_map(Worker::current_message)
     }
 
-    /// Dispatches an event to its handler immediately, bypassing the node's work queue.
+    /// Dispatches an event to its handler immediately, bypassing the node's work queue. Some arms
+    /// first call `count_event`, which adds the event to the run's event count and hash.
     pub(crate) fn process_now(&mut self, pending: PendingEvent, sink: &mut TraceSink) {
         match pending {
             PendingEvent::Deliver(envelope) => self.deliver(envelope, sink),
@@ -454,6 +505,7 @@ impl Kernel {
             }
             PendingEvent::Synced { node, ticket, incarnation, identity, saved } => {
                 let writer = &mut self.nodes[node.index()];
+                // Ignore the completion of a write that was issued before a crash.
                 if writer.incarnation != incarnation {
                     return;
                 }
@@ -488,6 +540,7 @@ impl Kernel {
             PendingEvent::CheckRollout { fault, injected } => {
                 self.check_rollout(fault, injected, sink);
             }
+            // `finish_work` handles this event.
             PendingEvent::WorkDone { .. } => {}
         }
     }

@@ -1,4 +1,6 @@
-//! The names of a run's values, blocks, reads and orders. Every view asks for them here.
+//! Short display names for the things that a run's messages carry: written values, blocks, reads
+//! and the orders of Byzantine generals. Their real IDs are large numbers or hashes. Every view
+//! gets its names here, so that one thing has the same name everywhere.
 //!
 //! | Thing | Name |
 //! |---|---|
@@ -13,21 +15,25 @@
 //!
 //! A name depends only on what happened before its first use, so it never changes.
 //!
-//! The `Register` gives the names. Only a session's world has one, and it never affects the run. The
-//! register also records when a fault first acts, if the trace cannot show that. For example, the
-//! trace cites a slow link only when the late message arrives, but the fault acts when it is sent.
+//! A protocol lists the `Item`s in each of its messages. The `Register` gives each item a `Name`,
+//! and `RunNames` turns that into text. Only the world of a `Session` has a register, and it
+//! never affects the run.
+//!
+//! The register also records when a fault first acts, if the trace cannot show that. For example,
+//! the trace cites a slow link only when the late message arrives, but the fault acts when the
+//! message is sent.
 
 mod register;
 
 use std::any::Any;
 
-pub(crate) use register::{Draft, Notes, Register, Write};
+pub(crate) use register::{Influence, MessageSnapshot, Notes, Register, Write};
 
 use super::Op;
 use super::client::DELETED;
 use super::event_and_timer_text::{VALUES_PER_CLIENT, format_value_with};
 
-/// A name that is not yet text.
+/// A name as data. `RunNames::text` formats it. All numbering starts at 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Name {
     Value(u64),
@@ -35,38 +41,45 @@ pub(crate) enum Name {
     ReadOf {
         key: u64,
     },
-    /// A read that nodes identify by its digest. Reads are numbered from 1, like the things below.
+    /// A read that nodes identify by its digest, and its number.
     Read(u32),
+    /// One of the competing blocks at a height.
     Block {
         height: u64,
         number: u32,
     },
+    /// One of the competing orders to attack, in the Byzantine generals problem.
     Attack(u32),
+    /// A hash that matches nothing that any node proposed.
     Fake(u32),
+    /// A fixed name, such as `retreat`.
     Word(&'static str),
-    /// What a message says about a node's health.
+    /// A node's number, and the health status that a message reports for it.
     Health(u16, &'static str),
-    /// A field of a message that has no value.
+    /// The name and content of a field, in a message that carries no written value.
     Field(&'static str, u64),
-    /// An altered message has become one of another kind.
+    /// Stands for a message that a fault has turned into a different kind of message.
     OtherKind,
 }
 
-/// What a message carries besides its subject: one item, and the number of others.
+/// A summary of a message's items other than its subject (the item that it is about): the first
+/// one's name, and the number of further items.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Cargo {
     pub first: Name,
     pub more: u32,
 }
 
-/// The number of each written value. Lessons have none, because their files refer to the older names.
+/// Maps each written value to the number in its name, such as 7 for `w7`. Empty in lessons, because
+/// their files refer to values by letter or in the form `5b`.
 pub(crate) type Numbers = imbl::OrdMap<u64, u32>;
 
-/// Something that a message or a node holds.
+/// Something in a message or in a node's state that needs a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Item {
-    /// Its name does not depend on the other items of the run.
+    /// An item whose name does not depend on the other items of the run.
     Named(Name),
+    /// A client's request, which nodes identify by its digest.
     Request {
         digest: u64,
         op: Op,
@@ -75,6 +88,7 @@ pub(crate) enum Item {
         hash: u64,
         height: u64,
     },
+    /// A Byzantine general's order to attack. Orders with the same `slot` compete.
     Attack {
         hash: u64,
         slot: u64,
@@ -116,30 +130,39 @@ impl<'a> Contents<'a> {
         Contents { items: Box::new(items.into_iter()), has_subject: true }
     }
 
-    /// Creates contents of which an item is worth naming only if a fault has altered it.
+    /// Creates the contents of a message that is not about any one of its items. Such an item
+    /// labels the message only if a fault has altered it.
     pub fn details(items: impl IntoIterator<Item = Item> + 'a) -> Contents<'a> {
         Contents { has_subject: false, ..Contents::about(items) }
     }
 }
 
-/// Returns the letter of a value, given the writes that have letters.
+/// Returns the letter of a value. `lettered` holds the writes that are named `A`, `B` and so on.
 pub(crate) fn letter(lettered: &[Write], value: u64) -> Option<char> {
-    lettered.iter().zip('A'..='Z').find(|(write, _)| write.1 == Some(value)).map(|it| it.1)
+    lettered
+        .iter()
+        .zip('A'..='Z')
+        .find(|(write, _)| write.value == Some(value))
+        .map(|(_, letter)| letter)
 }
 
 /// Names a value, given the writes that have letters.
 pub(crate) fn value_name(lettered: &[Write], numbers: &Numbers, value: u64) -> String {
-    let written = |value| {
-        letter(lettered, value)
-            .map(String::from)
-            .or_else(|| numbers.get(&value).map(|number| format!("w{number}")))
-    };
-    match written(value) {
+    match assigned_name(lettered, numbers, value) {
         Some(name) => name,
         None if value == DELETED => "deleted".to_owned(),
-        // No client writes these. The mark keeps them apart from the first client's values.
+        // No client writes a value this small. Prefix `~`, so that the raw value 5 is not mistaken
+        // for the first client's fifth request, whose value is shown as `5`.
         None if value < VALUES_PER_CLIENT => format!("~{value}"),
-        None => format_value_with(value, &written),
+        None => format_value_with(value, &|original| assigned_name(lettered, numbers, original)),
+    }
+}
+
+/// Returns a value's letter, such as `A`, or else its numbered name, such as `w7`.
+fn assigned_name(lettered: &[Write], numbers: &Numbers, value: u64) -> Option<String> {
+    match letter(lettered, value) {
+        Some(letter) => Some(letter.to_string()),
+        None => numbers.get(&value).map(|number| format!("w{number}")),
     }
 }
 
@@ -147,6 +170,7 @@ pub(crate) fn value_name(lettered: &[Write], numbers: &Numbers, value: u64) -> S
 #[derive(Clone, Copy)]
 pub(crate) struct RunNames<'a> {
     pub register: &'a Register,
+    /// The writes whose values are named `A`, `B` and so on, in that order.
     pub lettered: &'a [Write],
     pub numbers: &'a Numbers,
 }
@@ -161,13 +185,24 @@ impl RunNames<'_> {
         self.register.written.contains(&(key, value))
     }
 
-    /// Returns whether both values are named by numbers, and `one` has the higher.
+    /// Returns whether the names suggest that `one` was written after `other`, as `w7` and `w3` do.
+    /// False unless both values have numbered names.
     pub fn looks_newer(self, one: u64, other: u64) -> bool {
-        let number = |it| self.numbers.get(&it).filter(|_| letter(self.lettered, it).is_none());
-        number(other).is_some() && number(one) > number(other)
+        match (self.shown_number(one), self.shown_number(other)) {
+            (Some(one), Some(other)) => one > other,
+            _ => false,
+        }
     }
 
-    pub fn of(self, item: Item) -> String {
+    /// Returns the number in a value's name, or `None` if the value has a letter or no number.
+    fn shown_number(self, value: u64) -> Option<u32> {
+        if letter(self.lettered, value).is_some() {
+            return None;
+        }
+        self.numbers.get(&value).copied()
+    }
+
+    pub fn name_of(self, item: Item) -> String {
         self.text(self.register.name(item))
     }
 
@@ -183,6 +218,7 @@ impl RunNames<'_> {
             Name::Fake(number) => format!("fake-{number}"),
             Name::Word(word) => word.to_owned(),
             Name::Health(node, health) => format!("n{node} {health}"),
+            // Show a field's value only if it has at most three digits.
             Name::Field(field, value @ ..1_000) => format!("{} {value}", field.replace('_', " ")),
             Name::Field(field, _) => format!("bad {}", field.replace('_', " ")),
             Name::OtherKind => "altered".to_owned(),

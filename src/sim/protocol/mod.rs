@@ -11,6 +11,11 @@
 //!   durable.
 //! - Saves reach the disk in order.
 //! - Arming a timer that is already armed reschedules it.
+//!
+//! A protocol must implement `boot`, `step` and `persist`, which run it, and `glance`, `report`,
+//! `describe` and `timer`, which describe it for display. The other methods have defaults. They
+//! support settings, Byzantine faults and bit flips, and *services*: nodes that call each other, as
+//! microservices do.
 
 pub(crate) mod decisions;
 pub mod outbox;
@@ -78,7 +83,8 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     }
 
     /// Called after `boot` if the node crashed in state `crashed`, and its disk has kept all writes
-    /// up to `up_to`. Notes the events that were still waiting for those writes to be confirmed.
+    /// up to `up_to`. A protocol that reports an event only once its write is acknowledged must
+    /// report it here, because the write survived but its acknowledgement will never come.
     #[doc(hidden)]
     fn report_kept_writes(&self, _crashed: &Self::State, _up_to: WriteId, _out: &mut Outbox<Self>) {
     }
@@ -116,8 +122,13 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
 
     /// Changes the on/off setting named `switch`. Returns whether the protocol has that setting.
     fn set(&mut self, switch: &str, on: bool) -> bool {
-        let found = self.switches().into_iter().find(|(name, _)| *name == switch);
-        found.map(|(_, place)| *place = on).is_some()
+        for (name, value) in self.switches() {
+            if name == switch {
+                *value = on;
+                return true;
+            }
+        }
+        false
     }
 
     /// Returns whether a service's timer models the time spent processing a request, as opposed to
@@ -131,8 +142,8 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
         None
     }
 
-    /// Returns whether service `who` may depend on `whom` to serve a request.
-    fn needs(&self, _who: Address, _whom: Address) -> bool {
+    /// Returns whether service `caller` may depend on `callee` to serve a request.
+    fn needs(&self, _caller: Address, _callee: Address) -> bool {
         false
     }
 
@@ -146,7 +157,7 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     fn exit(&self, _state: &mut Self::State, _why: Exit, _out: &mut Outbox<Self>) {}
 
     /// Returns how long a service may hang before its liveness probe has it restarted.
-    fn hang_limit(&self, _who: Address) -> Option<Span> {
+    fn hang_limit(&self, _service: Address) -> Option<Span> {
         None
     }
 
@@ -172,7 +183,7 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
         _state: &Self::State,
         _msg: &Self::Msg,
         _to: Address,
-        _liar: &ByzantineSigner,
+        _signer: &ByzantineSigner,
     ) -> Option<Self::Msg> {
         None
     }
@@ -180,7 +191,7 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     /// Flips one bit of a value in the given state, disk contents or message. `bit` is a random
     /// number that selects the bit. The result must stay well-formed, so that a parser would not
     /// detect the corruption. Returns `false` if there was nothing to flip.
-    fn flip(_what: Flip<'_, Self>, _bit: u64) -> bool {
+    fn flip(_target: Flip<'_, Self>, _bit: u64) -> bool {
         false
     }
 }
@@ -402,8 +413,8 @@ impl Terminology {
 
     /// Returns the protocol's name for a role.
     pub fn role(&self, role: Role) -> &'static str {
-        let own = self.roles.iter().find(|(of, _)| *of == role);
-        own.map_or(role.word(), |(_, word)| word)
+        let custom = self.roles.iter().find(|(renamed, _)| *renamed == role);
+        custom.map_or(role.word(), |(_, name)| name)
     }
 
     /// Formats an epoch, such as `term 4`. Empty if the protocol has no epochs.

@@ -1,9 +1,22 @@
 //! The outbox, which collects the effects (messages, writes and timers) that a node produces while
-//! it handles an event, and provides the node's clock, randomness and signing key.
+//! it handles an event, and provides the node's clocks, randomness and signing key.
 //!
-//! Effects are stored in the form that the kernel reads: messages and timers stay in the outbox
-//! while they are pending, and are referenced by handle. `drain` converts them to `Effect`s for
-//! callers that step a protocol without the simulator.
+//! For each event, the kernel (the simulator's core) calls `reset`, runs the protocol's handler,
+//! and takes the effects with `move_effects_to`. The kernel does not know the protocol's types, so
+//! messages and timers stay in the outbox while they are pending, and effects refer to them by
+//! handle. Callers that step a protocol without the simulator use `drain` instead.
+//!
+//! A handler has four ways to report what it does. The *trace* is the run's event log.
+//!
+//! | Method | Reports | Example | Goes to |
+//! |---|---|---|---|
+//! | `note` | A change of state | Became leader | The trace, property checkers and fault triggers |
+//! | `trace` | A step of a service call | An attempt timed out | The trace |
+//! | `decide` | A choice, with its reason | Refused a vote: stale log | The trace (see below) |
+//! | `react` | The handling of this message | Counted vote 2 of 3 | The screen |
+//!
+//! Only `note` can change the course of the run. Property checkers also see the decisions that show
+//! repeated work (`DecisionKind::shows_work`).
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -22,8 +35,8 @@ use crate::sim::kernel::host::{HostEffect, MessageHandle, StepContext, TimerKey}
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::time::{Instant, Span};
 
-/// Stands for all corrections since 0.7.0 that change ordinary runs. It is off only in the runs that
-/// were recorded without them.
+/// The name of the rule that covers all corrections since release 0.7.0 that change ordinary runs.
+/// It is off only in the runs that were recorded without them.
 pub(crate) const RULES_AFTER_0_7: &str = "rules_after_0_7";
 
 /// Collects the effects (messages, writes and timers) that a node produces while it handles one
@@ -31,41 +44,61 @@ pub(crate) const RULES_AFTER_0_7: &str = "rules_after_0_7";
 #[derive(Debug)]
 pub struct Outbox<P: Protocol> {
     me: Address,
+    /// The client request being handled, if any.
     request: Option<(CallId, Op)>,
+    /// The node's wall clock, which faults can make jump or drift.
     now: Instant,
+    /// The node's monotonic clock, which can drift but never jumps.
     monotonic: Instant,
+    /// The simulator's clock, which no fault affects.
     true_time: Instant,
     incarnation: u32,
     rng: KeyedRng,
+    /// A hash that identifies the current event. Its random numbers are derived from this.
     identity: Identity,
+    /// Number of calls to `draw` during the current event.
     random_draws: u64,
     next_write_id: WriteId,
     pub(crate) effects: Vec<HostEffect>,
     pub(crate) messages: Slab<P::Msg>,
     pub(crate) timer_slab: Slab<P::Timer>,
     pub(crate) pending_writes: VecDeque<P::Delta>,
+    /// The buffer that `drain` returns effects from.
     drained: Vec<Effect<P>>,
+    /// The events from `trace` and `decide`, kept apart until `move_effects_to`.
     call_events: Vec<CallEvent>,
-    /// Whether the protocol has read the node's local clock while handling the current event.
+    /// Whether the protocol has read the node's wall clock while handling the current event. Atomic
+    /// because `now` sets it through `&self`.
     clock_was_read: AtomicBool,
-    /// Whether handling the current event activated the node's software bug, or `None` if the node
-    /// has no bug.
-    bug_activated: Option<bool>,
+    bug: Bug,
+    /// The names of the protocol's rules that are turned off in this run.
     pub(crate) rules_off: Vec<&'static str>,
+    /// What the handler reported that it did with the current event.
     pub(crate) reaction: Option<Reaction>,
+}
+
+/// The state of a node's software bug while the node handles one event.
+#[derive(Debug)]
+enum Bug {
+    /// No fault has given the node a bug.
+    Absent,
+    /// The node has a bug, but the handler has not run into it.
+    Latent,
+    /// The bug has changed how the node handles this event.
+    Activated,
 }
 
 impl<P: Protocol> Outbox<P> {
     /// Creates an outbox for a node to handle one event. `now` is the node's local time, and
-    /// `last_ticket` is the sequence number of its last disk write.
+    /// `last_write` is the sequence number of its last disk write.
     pub fn new(
         me: Address,
         now: Instant,
         rng: KeyedRng,
         identity: Identity,
-        last_ticket: WriteId,
+        last_write: WriteId,
     ) -> Self {
-        let next_write_id = WriteId(last_ticket.0 + 1);
+        let next_write_id = WriteId(last_write.0 + 1);
         Outbox {
             me,
             request: None,
@@ -84,7 +117,7 @@ impl<P: Protocol> Outbox<P> {
             drained: Vec::new(),
             call_events: Vec::new(),
             clock_was_read: AtomicBool::new(false),
-            bug_activated: None,
+            bug: Bug::Absent,
             rules_off: Vec::new(),
             reaction: None,
         }
@@ -92,15 +125,19 @@ impl<P: Protocol> Outbox<P> {
 
     /// Resets the outbox for handling the next event, keeping its buffers to avoid allocation.
     #[inline]
-    pub(crate) fn reset(&mut self, at: &StepContext, last_ticket: WriteId) {
-        (self.me, self.request, self.reaction) = (at.address, None, None);
-        (self.now, self.monotonic) = (at.clock, at.monotonic);
-        self.true_time = at.true_time;
-        self.incarnation = at.incarnation;
-        (self.identity, self.random_draws) = (at.identity, 0);
+    pub(crate) fn reset(&mut self, context: &StepContext, last_write: WriteId) {
+        self.me = context.address;
+        self.request = None;
+        self.reaction = None;
+        self.now = context.clock;
+        self.monotonic = context.monotonic;
+        self.true_time = context.true_time;
+        self.incarnation = context.incarnation;
+        self.identity = context.identity;
+        self.random_draws = 0;
         *self.clock_was_read.get_mut() = false;
-        self.bug_activated = at.has_bug.then_some(false);
-        self.next_write_id = WriteId(last_ticket.0 + 1);
+        self.bug = if context.has_bug { Bug::Latent } else { Bug::Absent };
+        self.next_write_id = WriteId(last_write.0 + 1);
     }
 
     /// Records the client request being handled, so that `signed_request` can return it.
@@ -117,7 +154,8 @@ impl<P: Protocol> Outbox<P> {
         Some(Signed::sign_as(call.client, (call, op)))
     }
 
-    /// Returns `false` if a switch has turned off one of the rules in the protocol's `Facts`.
+    /// Returns whether the node obeys `rule`, a named part of its algorithm. A run can turn a rule
+    /// off to show what breaks without it, such as Paxos's check of an acceptor's promise.
     pub(crate) fn follows(&self, rule: &str) -> bool {
         !self.rules_off.contains(&rule)
     }
@@ -147,13 +185,16 @@ impl<P: Protocol> Outbox<P> {
     /// Returns whether the node has a software bug, and if so marks the bug as activated. An
     /// activated bug is listed as a cause of the current event's effects, so call this only if the
     /// bug would change the result.
-    pub(crate) fn hits_bug(&mut self) -> bool {
-        self.bug_activated = self.bug_activated.map(|_| true);
-        self.bug_activated.is_some()
+    pub(crate) fn activate_bug(&mut self) -> bool {
+        if matches!(self.bug, Bug::Absent) {
+            return false;
+        }
+        self.bug = Bug::Activated;
+        true
     }
 
-    pub(crate) fn has_hit_bug(&self) -> bool {
-        self.bug_activated == Some(true)
+    pub(crate) fn has_activated_bug(&self) -> bool {
+        matches!(self.bug, Bug::Activated)
     }
 
     /// Returns the node's monotonic time, which is subject to drift but not to jumps. Only
@@ -162,21 +203,30 @@ impl<P: Protocol> Outbox<P> {
         self.monotonic
     }
 
-    /// Returns the time that no clock fault affects. It is only for a model in which a time stands
-    /// for a duration, which a real system would send or measure without comparing clocks.
+    /// Returns the simulator's time, which is the same on all nodes and ignores clock faults.
+    ///
+    /// A real node has no such clock, so use it only as a shortcut for tracking a duration. For
+    /// example, a real caller sends "200 ms left" with its request, which works even if the two
+    /// clocks disagree. The model sends the deadline `true_time() + 200 ms` to the same effect.
     pub(crate) const fn true_time(&self) -> Instant {
         self.true_time
     }
 
-    /// Returns a number that grows with each crash of this node.
+    /// Returns a number that grows with each crash of this node. A restarted process can use it to
+    /// avoid reusing the IDs that it issued before the crash.
     pub(crate) const fn incarnation(&self) -> u32 {
         self.incarnation
     }
 
-    /// Returns a deterministic random number in `range`, derived from the event being handled.
+    /// Returns a random number in `range`. Each call is a new draw, and a rerun with the same seed
+    /// gets the same numbers for the same event.
     pub fn draw(&mut self, range: &RangeInclusive<u64>) -> u64 {
+        // A random number is a function of its key, so each draw needs a new key. Keys are derived
+        // from the event's identity and an index. The event's effects use the indices 0, 1, 2 and
+        // so on, so draws count down from the top to stay clear of them.
         self.random_draws += 1;
-        self.rng.number(self.identity.child(u64::MAX - self.random_draws), Purpose::Own, range)
+        let key = self.identity.child(u64::MAX - self.random_draws);
+        self.rng.number(key, Purpose::Own, range)
     }
 
     /// Sends a message.
@@ -200,7 +250,8 @@ impl<P: Protocol> Outbox<P> {
         write_id
     }
 
-    /// Arms a timer, or reschedules it if it is already armed.
+    /// Arms a timer to expire after a random duration in `wait`, or reschedules it if it is already
+    /// armed.
     #[inline]
     pub fn arm(&mut self, timer: P::Timer, wait: RangeInclusive<Span>) {
         let timer = self.store_timer(timer);
@@ -216,50 +267,58 @@ impl<P: Protocol> Outbox<P> {
         self.effects.push(HostEffect::Disarm(timer));
     }
 
-    /// Reports a protocol event to the trace.
+    /// Records a change of protocol state in the trace, such as a new role or a committed entry.
+    /// Use this for anything that a property checker or a fault's trigger must see.
     #[inline]
-    pub fn note(&mut self, note: ProtocolEvent) {
-        self.effects.push(HostEffect::Note(note));
+    pub fn note(&mut self, event: ProtocolEvent) {
+        self.effects.push(HostEffect::Note(event));
     }
 
-    /// Records an RPC-level event, such as a failed attempt, in the trace. This is purely
-    /// informational: it changes neither the run nor the run's hash.
+    /// Records a step of a call between services in the trace, such as a failed attempt. Unlike
+    /// `note`, this changes neither the run nor the run's hash.
     pub(crate) fn trace(&mut self, event: CallEvent) {
         self.call_events.push(event);
     }
 
-    /// Records a decision in the trace, like `trace`.
+    /// Records in the trace a choice that the node has made and why, such as refusing a vote to a
+    /// candidate whose log is behind. Like `trace`, this does not change the run.
     pub(crate) fn decide(&mut self, kind: DecisionKind) {
         self.trace(CallEvent::Decision(Decision { kind, request: None }));
     }
 
-    /// Records a decision about one request.
+    /// Like `decide`, for a choice that concerns the client request `call`.
     pub(crate) fn decide_on(&mut self, call: CallId, kind: DecisionKind) {
         let request = Some((call.client, call.serial));
         self.trace(CallEvent::Decision(Decision { kind, request }));
     }
 
-    /// Says what the node does with the current event. Only the first report counts, because a
-    /// handler often goes on to count the node's own vote.
+    /// Reports what the node does with the current message, for a caption such as "n2 appends entry
+    /// 7 from n1". This stays out of the trace.
+    ///
+    /// Only the first report for an event is kept. A handler often responds to the message and then
+    /// counts the node's own vote, and that second report must not replace the first.
     #[inline]
     pub(crate) fn react(&mut self, reaction: Reaction) {
         self.reaction.get_or_insert(reaction);
     }
 
+    /// Reports through `react` that the node ignores the current message.
     pub(crate) fn ignore(&mut self, reason: Reason) {
         self.react(Reaction::Ignores(reason));
     }
 
+    /// Reports through `react` that the node now has `have` of the `needed` votes or replies.
     pub(crate) fn count(
         &mut self,
-        what: Counted,
+        counted: Counted,
         have: impl Into<usize>,
         needed: impl Into<usize>,
     ) {
-        self.react(Reaction::counts(what, have, needed));
+        self.react(Reaction::counts(counted, have, needed));
     }
 
-    /// Reports that a request which the node has seen before is not executed again.
+    /// Reports that the node recognises a request and does not execute it again. The note credits
+    /// the `request id` mechanism with stopping the duplicate, and the decision names the request.
     pub(crate) fn ignore_duplicate(&mut self, call: CallId) {
         self.note(ProtocolEvent::Contained { by: "request id", from: call.client });
         self.decide_on(call, DecisionKind::IgnoresDuplicate);
@@ -283,10 +342,10 @@ impl<P: Protocol> Outbox<P> {
 
     /// Removes and returns the collected effects, in order.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Effect<P>> {
+        // `Effect` has no variant for events that exist only for the trace, so drop them.
         self.call_events.clear();
         for effect in self.effects.drain(..) {
-            let mut timer_of = |key: TimerKey| self.timer_slab.remove(key.0);
-            self.drained.push(match effect {
+            let converted = match effect {
                 HostEffect::Send { to, handle } => {
                     Effect::Send { to, msg: self.messages.remove(handle.0) }
                 }
@@ -295,12 +354,13 @@ impl<P: Protocol> Outbox<P> {
                     Effect::Save(self.pending_writes.pop_front().expect("each save is kept"))
                 }
                 HostEffect::Arm { timer, min_delay, max_delay } => {
-                    Effect::Arm(timer_of(timer), min_delay..=max_delay)
+                    Effect::Arm(self.timer_slab.remove(timer.0), min_delay..=max_delay)
                 }
-                HostEffect::Disarm(timer) => Effect::Disarm(timer_of(timer)),
+                HostEffect::Disarm(timer) => Effect::Disarm(self.timer_slab.remove(timer.0)),
                 HostEffect::Note(note) => Effect::Note(note),
                 HostEffect::Trace(_) => continue,
-            });
+            };
+            self.drained.push(converted);
         }
         self.drained.drain(..)
     }

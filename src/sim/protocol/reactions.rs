@@ -1,84 +1,95 @@
-//! What a node does with a message, as its handler reports it.
+//! What a node does with a message, as its handler reports it. The UI turns each `Reaction` into a
+//! caption: `Appends { first: 7, last: 7 }` becomes "n2 appends entry 7 from n1".
 //!
-//! A `Decision` is rare, and goes into the trace. A reaction comes with nearly every message, so it
-//! is kept only for a run that is watched, and changes neither the trace nor the run.
+//! A `Decision`, such as stepping down, is rare, and goes into the trace. A reaction comes with
+//! nearly every message, so only a `Session` keeps it, and it changes neither the trace nor the
+//! run. An *epoch* is a term, ballot or view.
 
 use super::trace_events::Role;
 use crate::sim::OrderTally;
 
-/// `lab::text::reactions` has the sentence for each.
+/// What a node does with a message that it receives. "The sender" is the sender of that message.
+/// `lab::text::reactions` has the sentence for each variant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reaction {
     Ignores(Reason),
-    /// It has `have` of the `needed` replies, with this one.
+    /// The node has `have` of the `needed` replies, including this one.
     Counts {
-        what: Counted,
+        counted: Counted,
         have: u16,
         needed: u16,
     },
-    /// It has nothing to do until something else arrives.
+    /// The node keeps the message, and has nothing to do until something else arrives.
     Keeps(Until),
-    /// It sends what the sender lacks, if it has any.
+    /// The node sends any data that it has and the sender lacks.
     HelpsCatchUp,
-    /// It has received decided entries or blocks, or the state that they lead to.
+    /// The node has received decided entries or blocks, or the state that they lead to.
     CatchesUp,
     AsksToCatchUp,
-    /// It resets its election timer.
+    /// The node resets its election timer.
     HearsLeader,
     NotesAck,
 
+    // Elections and log replication.
     GrantsVote {
         epoch: u64,
     },
     GrantsPreVote,
+    /// A candidate gets a vote, and has no single tally to report because it needs two majorities
+    /// (joint consensus).
     NotesVote,
+    /// A candidate learns that the sender has refused to vote for it.
     NotesRefusal,
     Appends {
         first: u64,
         last: u64,
     },
-    /// Its log has all the entries that it was sent.
+    /// The node's log already has all the entries in the message.
     HasEntries,
-    /// Its log has no entry at this index, or one of another term.
+    /// The node's log has no entry at this index, or one of another term.
     LogDiffers {
         index: u64,
         is_missing: bool,
     },
-    /// The sender's log matches its own up to here.
+    /// The sender's log matches the node's up to `index`.
     NotesMatch {
         index: u64,
     },
-    /// The sender acknowledges less than before, when its log matched up to here.
+    /// The sender acknowledges less than before, when its log matched up to `index`.
     KeepsMatch {
         index: u64,
     },
-    /// It sends its entries again, from here.
+    /// The leader sends its entries again, starting at index `next`.
     BacksUp {
         next: u64,
     },
-    /// It gives a request this place in its log.
+    /// The node gives a request this index in its log.
     Orders {
         index: u64,
     },
-    /// Like `Orders`, for a retry whose first attempt has the place `earlier`.
+    /// Like `Orders`, for a retry whose first attempt has the index `earlier`. `is_applied_once`
+    /// says whether the node will skip the duplicate when it applies the log.
     OrdersAgain {
         index: u64,
         earlier: u64,
         is_applied_once: bool,
     },
+    /// The node checks that it is still the leader before it serves a read.
     ConfirmsLeadership,
 
+    // Paxos.
     StartsBallot(u64),
-    /// `accepted` is the value that it reports, with its ballot.
+    /// An acceptor promises `ballot`. `accepted` is the value that it reports, with its ballot.
     Promises {
         ballot: u64,
-        accepted: Option<(u64, u64)>,
+        accepted: Option<AcceptedValue>,
     },
+    /// Like `Promises`, in Multi-Paxos. `reported` is the number of slots with an accepted value.
     PromisesSlots {
         ballot: u64,
         reported: usize,
     },
-    /// A protocol of one value has no slots.
+    /// `slot` is `None` in a protocol that decides a single value.
     Accepts {
         ballot: u64,
         slot: Option<u64>,
@@ -86,37 +97,42 @@ pub(crate) enum Reaction {
     Learns {
         slot: Option<u64>,
     },
-    /// As a new leader, it proposes a no-op for this slot, and perhaps others.
+    /// A new leader proposes a no-op for this slot, and perhaps others.
     FillsGap {
         slot: u64,
     },
 
+    // Atomic commit.
     BeginsTransaction,
     VotesYes,
     VotesNo,
-    /// It has voted on this transaction before.
+    /// The node has voted on this transaction before.
     RepeatsVote,
+    /// The node aborts the transaction, because the sender votes no.
     AbortsOnNo,
     PreCommits,
     Applies {
         commit: bool,
     },
-    /// It is told the outcome of a transaction that it does not have open.
+    /// The node is told the outcome of a transaction that it does not have open.
     NeedsNoOutcome,
-    /// It tells the sender the outcome, or with `None` that it is in doubt too.
+    /// The node tells the sender the outcome, or with `None` that it is in doubt too.
     TellsOutcome(Option<bool>),
-    /// It has not voted, so it is free to abort.
+    /// The node has not voted, so it is free to abort.
     AbortsUnvoted,
     TellsState {
         is_pre_committed: bool,
     },
+    /// The node leaves the decision to the sender, which has taken over as coordinator.
     YieldsToBackup,
+    /// The node learns that the sender does not know the outcome either.
     NotesDoubt,
 
-    /// Its fencing token is newer than that of the message.
+    // Leases and replicated stores.
+    /// The node rejects a message whose fencing token (`message_epoch`) is older than its own.
     Refuses {
-        theirs: u64,
-        own: u64,
+        message_epoch: u64,
+        node_epoch: u64,
     },
     GrantsLease {
         epoch: u64,
@@ -127,65 +143,79 @@ pub(crate) enum Reaction {
         epoch: u64,
     },
     ExtendsLease,
-    /// It learns that it does not hold the lease.
+    /// The node learns that it does not hold the lease.
     NotesDenial {
         steps_down: bool,
     },
+    /// A replica accepts the sender as the primary of `epoch`, and sends it its data.
     Fences {
         epoch: u64,
     },
-    /// It stores what it was sent, unless it has that or something newer.
+    /// The node stores what it was sent, unless it has that or something newer.
     Stores {
         is_newer: bool,
     },
-    /// It compares the timestamp of a value with that of the different one that it has. On a tie, the
-    /// numbers of their coordinators decide.
+    /// The node compares the timestamp of the received value with that of the different value that
+    /// it has `held`. On a tie, the numbers of their coordinators decide.
     ComparesTimestamps {
         held: u64,
         is_newer: bool,
         is_tie: bool,
     },
+    /// The node takes a client's write, which it will pass on to the other replicas.
     Replicates,
     ConfirmsPrimary,
 
+    // Quorum reads and gossip.
+    /// A coordinator starts a request by asking the replicas what they have.
     AsksReplicas,
-    /// It reports its copy of a key.
+    /// The node reports its copy of a key.
     Reports(Option<u64>),
-    /// It has responded to the read already, and repairs the sender's copy if that is old.
+    /// The node has responded to the read already, and repairs the sender's copy if that is old.
     NotesLateReply,
+    /// The node compares its data with the sender's digest.
     Compares {
         differs: bool,
     },
-    /// It has been asked for data, and sends this many items.
+    /// The node has been asked for data, and sends this many items.
     Sends(usize),
+    /// The node learns whether the sender already knew its rumour.
     NotesFeedback {
         was_known: bool,
     },
 
-    /// It takes the proposal for its place, and votes for it.
+    // PBFT, Tendermint and HotStuff.
+    /// The node accepts the proposal, and votes for it.
     AcceptsProposal,
-    /// A certificate has shown it that a quorum voted for the block in the phase before.
+    /// A certificate has shown the node that a quorum voted for the block in the phase before.
     AcceptsCertificate,
+    /// The node compares the votes that the sender has sent with those that it has.
     ChecksEvidence,
-    /// The message is about a height that it has decided.
+    /// The message is about a height that the node has decided.
     IsPastHeight,
+    /// The node sees that a correct node must want this view, and asks for it too.
     JoinsView(u64),
     EntersView(u64),
 
+    // Byzantine generals.
+    /// The commander turns a client's request into an order.
     GivesOrder,
-    /// It notes an order, or the report of one.
+    /// The node notes an order, or the report of one.
     NotesOrder {
         relays: bool,
         tally: Option<OrderTally>,
     },
 
+    // Failure detectors.
     AnswersPing,
+    /// The node pings `target` on the sender's behalf.
     ProbesFor {
         target: u16,
     },
     ForwardsAck {
         to: u16,
     },
+    /// The node gets the ack of `target`, directly or through the sender.
     EndsProbe {
         target: u16,
     },
@@ -195,41 +225,48 @@ pub(crate) enum Reaction {
 /// Why a node ignores a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reason {
-    /// It is of an earlier term, ballot or view than the node's.
-    OldEpoch {
-        theirs: u64,
-        own: u64,
-    },
-    /// It is from a coordinator that a later one has replaced.
+    /// The message has an earlier epoch than the node.
+    OldEpoch { message_epoch: u64, node_epoch: u64 },
+    /// The message is from a coordinator that a later one has replaced.
     Superseded,
-    /// It is about starting a view that the node is in already.
+    /// The message is about starting a view that the node is in already.
     ViewBegun,
-    /// It is a reply, and the node does not have the role in which it asked.
+    /// The message is a reply, and the node no longer has the role in which it asked.
     NoLonger(Role),
-    /// It is a reply to something for which the node is not waiting any more.
+    /// The message is a reply to something for which the node is not waiting any more.
     NotWaiting,
+    /// The node already has a quorum.
     HasQuorum,
+    /// The node already knows what the message says.
     Known,
-    /// It comes after the deadline of its round or lease.
+    /// The message comes after the deadline of its round or lease.
     TooLate,
-    /// It is outside the part of the log that the node works on.
+    /// The message is outside the part of the log that the node works on.
     OutOfRange,
-    /// It is about a proposal or a transaction that the node does not have.
+    /// The message is about a proposal or a transaction that the node does not have.
     Unknown,
-    /// Its sender may not send it to this node, or its signature or proof is not valid.
+    /// The sender may not send this message to this node, or its signature or proof is not valid.
     Invalid,
-    /// It conflicts with what the node has from the same round.
+    /// The message conflicts with what the node has from the same round.
     Conflicts,
-    /// It is a request on which the node is working already.
+    /// The message is a request on which the node is working already.
     InProgress,
     /// The node has no room for another request.
     Full,
-    /// It asks for an outcome that the node does not know.
+    /// The message asks for an outcome that the node does not know.
     Undecided,
     /// The node has restarted, and stays out of what began before.
     Recovering,
 }
 
+/// A value that a Paxos acceptor has accepted, and the ballot in which it did so.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct AcceptedValue {
+    pub value: u64,
+    pub ballot: u64,
+}
+
+/// The kind of message that a node counts towards a quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Counted {
     Votes,
@@ -248,10 +285,11 @@ pub(crate) enum Counted {
     Timeouts,
 }
 
+/// The event that a node waits for before it acts on a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Until {
     /// The node reaches the message's view or height.
-    ItGetsThere,
+    CaughtUp,
     /// The request is proposed, or a value is chosen.
     Ordered,
     /// The proposal that the vote is for arrives.
@@ -259,7 +297,9 @@ pub(crate) enum Until {
 }
 
 impl Reaction {
-    /// Returns whether it goes without saying which message the node sends.
+    /// Returns whether the reaction implies which message the node sends in response, so that a
+    /// caption need not mention that message. For example, "votes for n1" implies the vote. The
+    /// reactions listed here are the exceptions.
     pub const fn implies_its_message(self) -> bool {
         use Reaction as R;
         !matches!(
@@ -286,15 +326,22 @@ impl Reaction {
         )
     }
 
+    /// Creates a `Counts` reaction, capping both numbers at `u16::MAX`.
     pub fn counts(what: Counted, have: impl Into<usize>, needed: impl Into<usize>) -> Reaction {
-        let small = |number: usize| number.min(u16::MAX.into()) as u16;
-        Reaction::Counts { what, have: small(have.into()), needed: small(needed.into()) }
+        let have = u16::try_from(have.into()).unwrap_or(u16::MAX);
+        let needed = u16::try_from(needed.into()).unwrap_or(u16::MAX);
+        Reaction::Counts { counted: what, have, needed }
     }
 }
 
 impl Reason {
-    /// Explains a reply of the epoch `theirs` that a node in the epoch `own` has no use for.
-    pub const fn late(theirs: u64, own: u64, otherwise: Reason) -> Reason {
-        if theirs < own { Reason::OldEpoch { theirs, own } } else { otherwise }
+    /// Returns why a node ignores a reply: `OldEpoch` if the reply is from an earlier epoch than
+    /// the node's, or else `otherwise`.
+    pub const fn late(message_epoch: u64, node_epoch: u64, otherwise: Reason) -> Reason {
+        if message_epoch < node_epoch {
+            Reason::OldEpoch { message_epoch, node_epoch }
+        } else {
+            otherwise
+        }
     }
 }

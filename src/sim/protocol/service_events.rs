@@ -1,7 +1,8 @@
 //! Trace events of service graphs: the outcomes of calls and queued messages, and the life cycle of
 //! instances.
 //!
-//! A service is identified by the address of its first instance.
+//! A *service graph* is a simulated set of microservices that call each other. Each service runs as
+//! one or more *instances*, which are nodes, and is identified by the address of its first one.
 
 use super::decisions::Decision;
 use crate::sim::address::Address;

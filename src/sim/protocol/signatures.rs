@@ -84,15 +84,15 @@ impl ByzantineSigner {
         self.lie_kind
     }
 
-    /// Returns whether this signer can sign for `who`: the node itself or one that colludes with
-    /// it.
-    pub fn controls(&self, who: Address) -> bool {
-        who == self.me || self.colluders.contains(&who)
+    /// Returns whether this signer can sign for `node`: the Byzantine node itself, or one that
+    /// colludes with it.
+    pub fn controls(&self, node: Address) -> bool {
+        node == self.me || self.colluders.contains(&node)
     }
 
-    /// Signs a value as `by`. Returns `None` if this signer does not control that node.
-    pub fn sign<T>(&self, by: Address, value: T) -> Option<Signed<T>> {
-        self.controls(by).then(|| Signed::sign_as(by, value))
+    /// Signs a value as `signer`. Returns `None` if this signer does not control that node.
+    pub fn sign<T>(&self, signer: Address, value: T) -> Option<Signed<T>> {
+        self.controls(signer).then(|| Signed::sign_as(signer, value))
     }
 }
 

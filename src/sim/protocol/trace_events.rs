@@ -1,5 +1,8 @@
 //! The events that a protocol reports to the trace, and the roles and log entries that they refer
 //! to.
+//!
+//! The *trace* is the run's event log. The UI displays these events, and the *oracles* check
+//! guarantees against them, such as that no two nodes decide different entries at one index.
 
 use std::sync::Arc;
 
@@ -70,6 +73,11 @@ impl Role {
         matches!(self, Role::Leader | Role::Primary)
     }
 
+    /// Returns whether this is the role of a sole leader, which some protocols call the primary.
+    pub(crate) const fn is_leader_or_primary(self) -> bool {
+        self.is_alone()
+    }
+
     /// Returns whether this is a leading role, and thus the target of a fault on "the leader".
     pub const fn leads(self) -> bool {
         matches!(self, Role::Leader | Role::Proposer | Role::Primary | Role::Coordinator)
@@ -104,6 +112,7 @@ impl Slot {
 
     /// Returns the hash of an operation.
     pub const fn content_of(op: Op) -> u64 {
+        // The bit below the key tells a read (0) from a write (1).
         match op {
             Op::Read { key } => mix(key << 1),
             Op::Write { key, value } => mix(value ^ mix(key << 1 | 1)),

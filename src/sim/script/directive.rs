@@ -1,7 +1,9 @@
-//! Carries new data through released types, which cannot get another field or variant.
+//! Carries new data, such as script lines, through public types of earlier releases. Adding a field
+//! or a variant to those types would break their users' code.
 //!
-//! Each of those types has a free string, and no valid name contains a colon. A *directive* is such
-//! a string that starts with a reserved prefix. Only this module knows the encoding.
+//! Each of those types has a string field that accepts any name, and no valid name contains a
+//! colon. A *directive* is a string in such a field that starts with a reserved prefix, as in
+//! `script:crash n1`. Only this module knows the encoding.
 //!
 //! | Released type | Field that carries a directive |
 //! |---|---|
@@ -13,7 +15,7 @@
 //! | `Talk` | The first run's `with`, for the source of its slides |
 //! | `Start` | `Lab::name`, for homework |
 //!
-//! Readers of users' files call `refuse` on each field that can carry one.
+//! Readers of users' files call `check_not_reserved` on each field that can carry one.
 //!
 //! Unlike a wrapper type, a directive survives every clone, override and rerun. An older release
 //! would skip it silently, so a replay with a new directive needs a new format version.
@@ -23,27 +25,31 @@ use crate::sim::{FaultId, FaultPrimitive, Input, Instant, NodeSelector, Plan, St
 
 const PREFIX: &str = "script:";
 
-/// The id of a line that is not a fault. Every rerun keeps it.
+/// The fault ID of a script line that is not a fault. Reruns that leave out faults to find the
+/// cause of a failure never remove such a line.
 pub(crate) const NO_FAULT: FaultId = FaultId(0);
 
-pub(crate) fn wrap(text: impl std::fmt::Display) -> String {
+/// Encodes text as a script directive.
+pub(crate) fn encode(text: impl std::fmt::Display) -> String {
     format!("{PREFIX}{text}")
 }
 
-pub(crate) fn unwrap(name: &str) -> Option<&str> {
+/// Returns the text of a script directive, or `None` if `name` is not one.
+pub(crate) fn decode(name: &str) -> Option<&str> {
     name.strip_prefix(PREFIX)
 }
 
 /// Fails with a message if a user's text would be taken for a directive of any kind.
-pub(crate) fn refuse(text: &str) -> Result<(), String> {
-    let payloads = [Payload::Lesson, Payload::Talk, Payload::Homework].map(Payload::prefix);
-    match payloads.into_iter().chain([PREFIX]).find(|it| text.starts_with(it)) {
+pub(crate) fn check_not_reserved(text: &str) -> Result<(), String> {
+    let reserved =
+        [Payload::Lesson.prefix(), Payload::Talk.prefix(), Payload::Homework.prefix(), PREFIX];
+    match reserved.into_iter().find(|prefix| text.starts_with(prefix)) {
         Some(prefix) => Err(format!("the prefix `{prefix}` is reserved for faultlab's own use")),
         None => Ok(()),
     }
 }
 
-/// A whole text that travels as a directive.
+/// The kinds of directive other than script lines. Each carries a whole text.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Payload {
     /// The source of a lesson of format version 3.
@@ -63,45 +69,60 @@ impl Payload {
         }
     }
 
-    pub fn wrap(self, text: &str) -> String {
+    pub fn encode(self, text: &str) -> String {
         format!("{}{text}", self.prefix())
     }
 
-    pub fn unwrap(self, carrier: &str) -> Option<&str> {
+    pub fn decode(self, carrier: &str) -> Option<&str> {
         carrier.strip_prefix(self.prefix())
     }
 }
 
-/// A sentence as the kernel receives it.
+/// One line of a script, as the kernel receives it.
 #[derive(Clone, Debug)]
-pub(crate) struct Cue {
-    /// The index of its line. The user's sentences follow those of the script.
+pub(crate) struct ScriptLine {
+    /// The index of the line. Sentences that the user types are numbered after those of the script.
     pub line: usize,
+    /// The ID under which the line is injected, or `NO_FAULT`.
     pub fault: FaultId,
     pub sentence: Sentence,
 }
 
-impl Cue {
+impl ScriptLine {
+    /// Encodes the line as an input for time `at`: a fault whose only primitive targets no node,
+    /// and has a directive as the name of its switch. Line 3, `crash n1`, becomes `script:3 crash
+    /// n1`.
     pub fn to_input(&self, at: Instant) -> Input {
-        // Healing needs no stopped clock.
-        if let (Sentence::Heal(fault), true) = (&self.sentence, at > Instant::ZERO) {
-            return Input::Heal(*fault);
+        // A directive stops the clock, so that no timer fires by itself. A heal at a given time
+        // does not need that, so it can be an ordinary input. A line without a time has an `at` of
+        // zero.
+        if let Sentence::Heal(fault) = self.sentence
+            && at > Instant::ZERO
+        {
+            return Input::Heal(fault);
         }
-        let switch = Some(wrap(format_args!("{} {}", self.line, self.sentence)));
-        let carrier =
-            FaultPrimitive::Turn { node: NodeSelector::Only(Vec::new()), switch, on: None };
-        Input::Inject(
-            self.fault,
-            Plan { steps: vec![(StartCondition::NOW, carrier)], ..Plan::default() },
-        )
+
+        let directive = encode(format_args!("{} {}", self.line, self.sentence));
+        let carrier = FaultPrimitive::Turn {
+            node: NodeSelector::Only(Vec::new()),
+            switch: Some(directive),
+            on: None,
+        };
+        let plan = Plan { steps: vec![(StartCondition::NOW, carrier)], ..Plan::default() };
+        Input::Inject(self.fault, plan)
     }
 
-    pub fn of(input: &Input) -> Option<Cue> {
+    /// Decodes the script line that an input carries as a directive, if any.
+    pub fn from_input(input: &Input) -> Option<ScriptLine> {
         let Input::Inject(fault, plan) = input else { return None };
         let [(_, FaultPrimitive::Turn { switch: Some(name), .. })] = &plan.steps[..] else {
             return None;
         };
-        let (line, text) = unwrap(name)?.split_once(' ')?;
-        Some(Cue { line: line.parse().ok()?, fault: *fault, sentence: Sentence::parse(text)? })
+        let (line, text) = decode(name)?.split_once(' ')?;
+        Some(ScriptLine {
+            line: line.parse().ok()?,
+            fault: *fault,
+            sentence: Sentence::parse(text)?,
+        })
     }
 }

@@ -1,4 +1,10 @@
-//! One sentence of a script, and its written form.
+//! Parses and prints the commands of a script, which are called *sentences*.
+//!
+//! Most sentences are *actions*, such as `n1 times out`. A *rule*, such as
+//! `drop RequestVote n1 -> n2`, applies to the messages that follow from the action before it.
+//!
+//! While a script runs, the *clock is stopped*: messages are still delivered, but no timer fires
+//! unless a sentence fires it.
 
 use std::fmt;
 
@@ -26,6 +32,7 @@ pub(crate) const FORMS: [&str; 17] = [
     "start the clock",
 ];
 
+/// One command of a script. `FORMS` shows how each is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Sentence {
     Request {
@@ -36,7 +43,7 @@ pub(crate) enum Sentence {
     },
     /// Fires the named timer, or else the one timeout that is running.
     Fire {
-        who: Address,
+        owner: Address,
         timer: Option<String>,
     },
     Crash(Address),
@@ -44,32 +51,38 @@ pub(crate) enum Sentence {
     Heal(FaultId),
     Wait(Span),
     Deliver(Pattern),
-    Intercept(Fate, Pattern),
+    /// Drops, holds back or duplicates the matching messages.
+    Intercept(Interception, Pattern),
     /// Crashes a node once it has received `count` messages of a kind.
     CrashAfter {
         node: Address,
         count: u32,
         name: String,
     },
+    /// Sets the state in which a node starts. `log` has the term of each entry.
     Start {
         node: Address,
         term: u64,
         log: Vec<u64>,
     },
-    /// Does nothing but end the rules before it.
+    /// Ends the rules before it, as any action does, and has no other effect.
     Settle,
-    Stop,
-    Resume,
+    /// Stops the clock.
+    StopClock,
+    /// Starts the clock again.
+    StartClock,
 }
 
+/// What happens to an intercepted message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum Interception {
     Drop,
     Hold,
     Duplicate,
 }
 
-/// Selects messages. A missing end, or the name `*`, matches any.
+/// Selects messages, as in `#2 RequestVote n1 -> *`. A sender or receiver of `None` matches any,
+/// and so does the name `*`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pattern {
     /// Selects only this match, counting from 1.
@@ -79,11 +92,13 @@ pub(crate) struct Pattern {
     pub to: Option<Address>,
 }
 
+/// Returns whether a name as written in a script matches `name`. Ignores case, and `*` matches any.
 pub(crate) fn is_same_name(written: &str, name: &str) -> bool {
     written == "*" || written.eq_ignore_ascii_case(name)
 }
 
-/// Decides which messages a written name means.
+/// Decides which messages a name in a script means. A script may use the name of a message's kind,
+/// such as `RequestVote`, or the label that the UI shows for the message.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Naming {
     /// The protocol's kinds of message. The name of one means that kind, and nothing else.
@@ -96,89 +111,125 @@ impl Naming {
     /// Knows each message only by the name of its kind.
     pub const KINDS_ONLY: Naming = Naming { kinds: &[], is_shown_as: |_, _| false };
 
-    pub fn means(&self, written: &str, message: &MessageSummary) -> bool {
-        let is_kind = || self.kinds.iter().any(|kind| is_same_name(written, kind.name));
-        is_same_name(written, message.kind.name)
-            || !is_kind() && (self.is_shown_as)(message, written)
+    /// Returns whether a name as written in a script refers to this message.
+    pub fn refers_to(&self, written: &str, message: &MessageSummary) -> bool {
+        if is_same_name(written, message.kind.name) {
+            return true;
+        }
+        let names_another_kind = self.kinds.iter().any(|kind| is_same_name(written, kind.name));
+        !names_another_kind && (self.is_shown_as)(message, written)
     }
 }
 
 impl Pattern {
     pub fn matches(
         &self,
-        (from, to, message): (Address, Address, &MessageSummary),
+        from: Address,
+        to: Address,
+        message: &MessageSummary,
         naming: Naming,
     ) -> bool {
-        self.from.is_none_or(|it| it == from)
-            && self.to.is_none_or(|it| it == to)
-            && naming.means(&self.name, message)
+        self.from.is_none_or(|sender| sender == from)
+            && self.to.is_none_or(|receiver| receiver == to)
+            && naming.refers_to(&self.name, message)
     }
 
     fn parse(words: &[&str]) -> Option<Pattern> {
         let (rank, words) = match words.first()?.strip_prefix('#') {
-            Some(rank) => (Some(positive(rank)?), &words[1..]),
+            Some(rank) => (Some(parse_positive(rank)?), &words[1..]),
             None => (None, words),
         };
         let [name @ .., from, ARROW, to] = words else { return None };
-        let end = |word: &str| if word == "*" { Some(None) } else { word.parse().ok().map(Some) };
-        Some(Pattern { rank, name: name.join(" "), from: end(from)?, to: end(to)? })
-            .filter(|_| !name.is_empty())
+        if name.is_empty() {
+            return None;
+        }
+        let from = parse_endpoint(from).ok()?;
+        let to = parse_endpoint(to).ok()?;
+        Some(Pattern { rank, name: name.join(" "), from, to })
     }
 }
 
-fn positive(word: &str) -> Option<u32> {
+/// Parses the sender or receiver of a pattern. The wildcard `*` becomes `None`.
+fn parse_endpoint(word: &str) -> Result<Option<Address>, String> {
+    if word == "*" { Ok(None) } else { word.parse().map(Some) }
+}
+
+fn format_endpoint(endpoint: Option<Address>) -> String {
+    endpoint.map_or_else(|| "*".to_owned(), |address| address.to_string())
+}
+
+fn parse_node(word: &str) -> Option<Address> {
+    word.parse().ok().filter(|address: &Address| address.is_node())
+}
+
+fn parse_client(word: &str) -> Option<Address> {
+    word.parse().ok().filter(|address| matches!(address, Address::Client(_)))
+}
+
+fn parse_positive(word: &str) -> Option<u32> {
     word.parse().ok().filter(|number| *number > 0)
 }
 
 impl Sentence {
+    /// Returns whether the sentence only stops, starts or advances the clock.
     pub const fn only_moves_clock(&self) -> bool {
-        matches!(self, Sentence::Stop | Sentence::Resume | Sentence::Wait(_))
+        matches!(self, Sentence::StopClock | Sentence::StartClock | Sentence::Wait(_))
     }
 
-    /// Reads a sentence in any case. Names keep theirs, because replays store them as written.
+    /// Parses a sentence, ignoring case. The names of messages and timers keep their case, because
+    /// replays store them as written.
     pub fn parse(text: &str) -> Option<Sentence> {
-        let written = spelling::words(text);
-        let written: Vec<&str> = written.iter().map(String::as_str).collect();
-        let lower = written.join(" ").to_lowercase();
-        let pattern = || Pattern::parse(&written[1..]);
-        let node = |word: &str| word.parse().ok().filter(|it: &Address| it.is_node());
-        Some(match lower.split_whitespace().collect::<Vec<_>>().as_slice() {
-            [client, verb @ ("writes" | "reads"), key, "at", to] => Sentence::Request {
-                client: client.parse().ok().filter(|it| matches!(it, Address::Client(_)))?,
+        // Match keywords against `lowercase`, and copy names from the same positions in `written`.
+        let words = spelling::words(text);
+        let written: Vec<&str> = words.iter().map(String::as_str).collect();
+        let lowercase_text = written.join(" ").to_lowercase();
+        let lowercase: Vec<&str> = lowercase_text.split_whitespace().collect();
+
+        let sentence = match lowercase.as_slice() {
+            [client, verb @ ("writes" | "reads"), key, "at", node] => Sentence::Request {
+                client: parse_client(client)?,
                 writes: *verb == "writes",
-                key: positive(key.strip_prefix('k')?)?.into(),
-                node: node(to)?,
+                key: parse_positive(key.strip_prefix('k')?)?.into(),
+                node: parse_node(node)?,
             },
-            [who, "times", "out"] => Sentence::Fire { who: who.parse().ok()?, timer: None },
-            [who, "fires", ..] => {
-                Sentence::Fire { who: who.parse().ok()?, timer: Some(written[2..].join(" ")) }
+            [owner, "times", "out"] => Sentence::Fire { owner: owner.parse().ok()?, timer: None },
+            [owner, "fires", ..] => {
+                Sentence::Fire { owner: owner.parse().ok()?, timer: Some(written[2..].join(" ")) }
             }
-            ["crash", who] => Sentence::Crash(node(who)?),
-            ["crash", who, "after", count, _, ..] => Sentence::CrashAfter {
-                node: node(who)?,
-                count: positive(count)?,
+            ["crash", node] => Sentence::Crash(parse_node(node)?),
+            ["crash", node, "after", count, _, ..] => Sentence::CrashAfter {
+                node: parse_node(node)?,
+                count: parse_positive(count)?,
                 name: written[4..].join(" "),
             },
-            ["restart", who] => Sentence::Restart(node(who)?),
+            ["restart", node] => Sentence::Restart(parse_node(node)?),
             ["wait", span @ ..] => Sentence::Wait(Span::parse(&span.concat()).ok()?),
-            ["deliver", ..] => Sentence::Deliver(pattern()?),
-            ["drop", ..] => Sentence::Intercept(Fate::Drop, pattern()?),
-            ["hold", ..] => Sentence::Intercept(Fate::Hold, pattern()?),
-            ["duplicate", ..] => Sentence::Intercept(Fate::Duplicate, pattern()?),
-            [who, "starts", "in", "term", term] => {
-                Sentence::Start { node: node(who)?, term: positive(term)?.into(), log: Vec::new() }
+            ["deliver", ..] => Sentence::Deliver(Pattern::parse(&written[1..])?),
+            ["drop", ..] => Sentence::Intercept(Interception::Drop, Pattern::parse(&written[1..])?),
+            ["hold", ..] => Sentence::Intercept(Interception::Hold, Pattern::parse(&written[1..])?),
+            ["duplicate", ..] => {
+                Sentence::Intercept(Interception::Duplicate, Pattern::parse(&written[1..])?)
             }
-            [who, "starts", "in", "term", term, "with", "log", log @ ..] => Sentence::Start {
-                node: node(who)?,
-                term: positive(term)?.into(),
-                log: log.iter().map(|term| positive(term).map(u64::from)).collect::<Option<_>>()?,
+            [node, "starts", "in", "term", term] => Sentence::Start {
+                node: parse_node(node)?,
+                term: parse_positive(term)?.into(),
+                log: Vec::new(),
             },
-            ["heal", id] => Sentence::Heal(FaultId(positive(id.strip_prefix('f')?)?)),
+            [node, "starts", "in", "term", term, "with", "log", log @ ..] => Sentence::Start {
+                node: parse_node(node)?,
+                term: parse_positive(term)?.into(),
+                log: log
+                    .iter()
+                    .map(|term| parse_positive(term).map(u64::from))
+                    .collect::<Option<_>>()?,
+            },
+            ["heal", id] => Sentence::Heal(FaultId(parse_positive(id.strip_prefix('f')?)?)),
             ["settle"] => Sentence::Settle,
-            ["stop", "the", "clock"] => Sentence::Stop,
-            ["start", "the", "clock"] => Sentence::Resume,
+            ["stop", "the", "clock"] => Sentence::StopClock,
+            ["start", "the", "clock"] => Sentence::StartClock,
             _ => return None,
-        })
+        };
+        Some(sentence)
     }
 
     /// Returns whether this applies to the messages that follow from the action before it.
@@ -189,8 +240,8 @@ impl Sentence {
 
 impl fmt::Display for Pattern {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [from, to] =
-            [self.from, self.to].map(|end| end.map_or("*".to_owned(), |it| it.to_string()));
+        let from = format_endpoint(self.from);
+        let to = format_endpoint(self.to);
         let rank = self.rank.map(|rank| format!("#{rank} ")).unwrap_or_default();
         write!(f, "{rank}{} {from} -> {to}", self.name)
     }
@@ -200,28 +251,34 @@ impl fmt::Display for Sentence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Sentence::Request { client, writes, key, node } => {
-                write!(f, "{client} {} k{key} at {node}", if *writes { "writes" } else { "reads" })
+                let verb = if *writes { "writes" } else { "reads" };
+                write!(f, "{client} {verb} k{key} at {node}")
             }
-            Sentence::Fire { who, timer: None } => write!(f, "{who} times out"),
-            Sentence::Fire { who, timer: Some(timer) } => write!(f, "{who} fires {timer}"),
+            Sentence::Fire { owner, timer: None } => write!(f, "{owner} times out"),
+            Sentence::Fire { owner, timer: Some(timer) } => write!(f, "{owner} fires {timer}"),
             Sentence::Crash(node) => write!(f, "crash {node}"),
             Sentence::Restart(node) => write!(f, "restart {node}"),
             Sentence::Wait(span) => write!(f, "wait {span}"),
             Sentence::Deliver(pattern) => write!(f, "deliver {pattern}"),
-            Sentence::Intercept(Fate::Drop, pattern) => write!(f, "drop {pattern}"),
-            Sentence::Intercept(Fate::Hold, pattern) => write!(f, "hold {pattern}"),
-            Sentence::Intercept(Fate::Duplicate, pattern) => write!(f, "duplicate {pattern}"),
+            Sentence::Intercept(Interception::Drop, pattern) => write!(f, "drop {pattern}"),
+            Sentence::Intercept(Interception::Hold, pattern) => write!(f, "hold {pattern}"),
+            Sentence::Intercept(Interception::Duplicate, pattern) => {
+                write!(f, "duplicate {pattern}")
+            }
             Sentence::CrashAfter { node, count, name } => {
                 write!(f, "crash {node} after {count} {name}")
             }
             Sentence::Start { node, term, log } => {
                 write!(f, "{node} starts in term {term} with log")?;
-                log.iter().try_for_each(|term| write!(f, " {term}"))
+                for entry_term in log {
+                    write!(f, " {entry_term}")?;
+                }
+                Ok(())
             }
             Sentence::Heal(fault) => write!(f, "heal {fault}"),
             Sentence::Settle => f.write_str("settle"),
-            Sentence::Stop => f.write_str("stop the clock"),
-            Sentence::Resume => f.write_str("start the clock"),
+            Sentence::StopClock => f.write_str("stop the clock"),
+            Sentence::StartClock => f.write_str("start the clock"),
         }
     }
 }

@@ -1,8 +1,12 @@
-//! The ways in which people type a sentence, reduced to one.
+//! Normalises the text of a script command before it is parsed: arrows, spaces and final
+//! punctuation.
 
 use crate::sim::lookalikes::{is_blank, to_ascii};
 
 pub(crate) const ARROW: &str = "->";
+const UNICODE_ARROWS: [char; 11] = ['→', '⟶', '⇒', '⟹', '⇨', '➔', '➜', '➝', '➞', '\u{27a1}', '⭢'];
+/// An invisible character that phones add after an arrow.
+const VARIATION_SELECTOR: char = '\u{fe0f}';
 
 /// Removes the punctuation that ends a sentence in prose.
 pub(crate) fn without_full_stop(text: &str) -> &str {
@@ -11,23 +15,21 @@ pub(crate) fn without_full_stop(text: &str) -> &str {
 
 /// Splits a sentence into words, which keep their case. Any kind of arrow is the word `ARROW`.
 pub(crate) fn words(text: &str) -> Vec<String> {
-    let mut plain = String::new();
+    let mut normalised = String::new();
     for c in without_full_stop(text).chars().map(to_ascii) {
-        let shaft = plain.trim_end_matches(['-', '=', ' ']).len();
-        let is_arrow = match c {
-            '→' | '⟶' | '⇒' | '⟹' | '⇨' | '➔' | '➜' | '➝' | '➞' | '\u{27a1}' | '⭢' => {
-                true
-            }
-            '>' => plain[shaft..].contains(['-', '=']),
-            _ => false,
-        };
-        if is_arrow {
-            plain.truncate(shaft);
-            plain.extend([" ", ARROW, " "]);
+        // In a typed arrow such as `-->` or `= >`, the shaft is the part before the `>`. It has
+        // already been copied to `normalised`, so remove it again when the arrow's head arrives.
+        let shaft_start = normalised.trim_end_matches(['-', '=', ' ']).len();
+        let ends_typed_arrow = c == '>' && normalised[shaft_start..].contains(['-', '=']);
+
+        if ends_typed_arrow || UNICODE_ARROWS.contains(&c) {
+            normalised.truncate(shaft_start);
+            normalised.extend([" ", ARROW, " "]);
+        } else if is_blank(c) || c == VARIATION_SELECTOR {
+            normalised.push(' ');
         } else {
-            // Phones add a variation selector to an arrow.
-            plain.push(if is_blank(c) || c == '\u{fe0f}' { ' ' } else { c });
+            normalised.push(c);
         }
     }
-    plain.split_whitespace().map(str::to_owned).collect()
+    normalised.split_whitespace().map(str::to_owned).collect()
 }

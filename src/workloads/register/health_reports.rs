@@ -1,9 +1,10 @@
 //! The register client's interaction with monitors: it reports attempts and avoids unhealthy nodes.
+//!
+//! Each report is a `Sample`: the node, the latency, and whether the node served the attempt.
+//! Monitors use these to detect anomalies.
 
 use super::RegisterClient;
-use crate::sim::{
-    Address, CallId, ClientOutbox, ClientReport, HealthMessage, Instant, Outcome, Sample,
-};
+use crate::sim::{Address, CallId, ClientOutbox, ClientReport, HealthMessage, Outcome, Sample};
 
 /// Maximum number of unresponsive nodes reported for a request that was sent to all nodes.
 const UNRESPONSIVE_MAX: usize = 64;
@@ -21,24 +22,16 @@ impl RegisterClient {
     /// Selects a node for the request, and records in the trace any node that was skipped for being
     /// unhealthy.
     pub(super) fn select_node(&mut self, call: CallId, out: &mut ClientOutbox) -> Address {
-        let (asked, avoided) = self.rotation.choose(out.now());
+        let (chosen, avoided) = self.rotation.choose(out.now());
         if let Some(node) = avoided {
             out.note(ClientReport::Avoided { call, node, by: "ejection" });
         }
-        asked
+        chosen
     }
 
-    /// Sends the outcome and latency of an attempt at `node` to the monitors, if monitoring is
-    /// enabled.
-    pub(super) fn report_attempt(
-        &self,
-        node: Address,
-        sent_at: Instant,
-        answered: bool,
-        out: &mut ClientOutbox,
-    ) {
+    /// Sends the outcome and latency of an attempt to the monitors, if monitoring is enabled.
+    fn report_attempt(&self, sample: Sample, out: &mut ClientOutbox) {
         let Some(monitors) = &self.monitors else { return };
-        let sample = Sample { node, took: out.now().since(sent_at), answered };
         out.note(ClientReport::Saw(sample));
         for monitor in monitors {
             out.say(*monitor, HealthMessage::Saw(sample));
@@ -50,32 +43,45 @@ impl RegisterClient {
     pub(super) fn report_response(
         &self,
         from: Address,
-        (call, outcome): (CallId, Outcome),
+        call: CallId,
+        outcome: Outcome,
         out: &mut ClientOutbox,
     ) {
-        let open = self.open.get(&call.serial);
-        if let Some(open) =
-            open.filter(|open| open.awaits_response && open.transmission == call.attempt)
+        if let Some(request) = self.open.get(&call.serial)
+            && request.awaits_response_to(call)
         {
-            self.report_attempt(from, open.sent_at, outcome != Outcome::Busy, out);
+            let took = out.now().since(request.sent_at);
+            // A rejection because of overload counts as a failure. Any other response counts as a
+            // success.
+            let answered = outcome != Outcome::Busy;
+            self.report_attempt(Sample { node: from, took, answered }, out);
         }
     }
 
     /// Reports to the monitors which nodes did not respond to an attempt within its timeout.
     pub(super) fn report_unresponsive_nodes(&self, serial: u32, out: &mut ClientOutbox) {
-        let Some(open) = self.open.get(&serial).filter(|_| self.monitors.is_some()) else { return };
-        if !open.awaits_response || out.now().since(open.sent_at) < self.timeout {
+        if self.monitors.is_none() {
             return;
         }
-        if !self.is_broadcast(open.attempts_started) {
-            return self.report_attempt(open.target, open.sent_at, false, out);
+        let Some(request) = self.open.get(&serial) else { return };
+        let took = out.now().since(request.sent_at);
+        // This also runs when the whole request's deadline expires. Blame no node if the request
+        // was waiting to retry, or if the attempt has not had its full timeout.
+        if !request.awaits_response || took < self.timeout {
+            return;
         }
+        if !self.is_broadcast(request.attempts_started) {
+            return self
+                .report_attempt(Sample { node: request.target, took, answered: false }, out);
+        }
+
+        // The attempt went to all nodes, so report each one that has no recorded response.
         let responses = self.responses.get(&serial);
-        let nodes = (1..=self.node_count).map(Address::Node);
-        let silent =
-            nodes.filter(|node| responses.is_none_or(|responses| !responses.contains_key(node)));
-        for node in silent.take(UNRESPONSIVE_MAX) {
-            self.report_attempt(node, open.sent_at, false, out);
+        let unresponsive = (1..=self.node_count)
+            .map(Address::Node)
+            .filter(|node| responses.is_none_or(|responses| !responses.contains_key(node)));
+        for node in unresponsive.take(UNRESPONSIVE_MAX) {
+            self.report_attempt(Sample { node, took, answered: false }, out);
         }
     }
 }

@@ -4,6 +4,14 @@
 //! ended. Runs with and without a fault therefore issue the same requests, whereas a closed-loop
 //! client would stall with the cluster. To preserve this, a request that is skipped because too
 //! many are open still uses up its random values and its serial number.
+//!
+//! A request is *open* until it completes or is abandoned. It makes one *attempt*, plus one for
+//! each retry. An attempt may follow redirects, and every send is a *transmission*, whose number is
+//! in `CallId::attempt`. `ClientTimer::Patience` is an attempt's timeout, and
+//! `ClientTimer::Deadline` that of the whole request.
+//!
+//! A request passes through `start_request`, `open_request` and `send_attempt`. It completes in
+//! `on_result`. Otherwise `attempt_failed` schedules a retry or gives up.
 
 use std::ops::RangeInclusive;
 
@@ -14,10 +22,9 @@ use crate::mechanisms::rules::MATCHING_REPLIES;
 use crate::sim::client::DELETED;
 use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, Asks, CallId, Calls, Client, ClientEvent, ClientOutbox, ClientReport, ClientTimer,
-    Instant, Op, Outcome, Span,
+    Address, Asks, CallEvent, CallId, Calls, Client, ClientEvent, ClientOutbox, ClientReport,
+    ClientTimer, Decision, DecisionKind, Instant, Op, Outcome, Span,
 };
-use crate::sim::{CallEvent, Decision, DecisionKind};
 
 mod circuits;
 mod health_reports;
@@ -47,8 +54,9 @@ const CLIENTS_MAX: u64 = 1_000;
 /// Returns the value that a request writes. It is unique within the run and readable: `c2`'s 17th
 /// request writes 2,000,017.
 pub const fn value(client: u16, serial: u32) -> u64 {
-    let (round, place) = (serial as u64 / VALUE_BLOCK_SIZE, serial as u64 % VALUE_BLOCK_SIZE);
-    (client as u64 + round * CLIENTS_MAX) * VALUE_BLOCK_SIZE + place
+    let blocks_used = serial as u64 / VALUE_BLOCK_SIZE;
+    let block = client as u64 + blocks_used * CLIENTS_MAX;
+    block * VALUE_BLOCK_SIZE + serial as u64 % VALUE_BLOCK_SIZE
 }
 
 /// A request that has neither completed nor been abandoned.
@@ -69,6 +77,13 @@ struct OpenRequest {
     awaits_response: bool,
     /// The breaker's permit for the latest transmission, until it has been returned.
     permit: Option<Permit>,
+}
+
+impl OpenRequest {
+    /// Returns whether `call` is the latest transmission, and still needs a response.
+    const fn awaits_response_to(&self, call: CallId) -> bool {
+        self.awaits_response && self.transmission == call.attempt
+    }
 }
 
 /// A client that reads and writes registers (single-value keys) at a steady rate.
@@ -112,9 +127,10 @@ pub struct RegisterClient {
 impl RegisterClient {
     /// Creates client `number` of a workload, for a cluster of `node_count` nodes.
     pub fn new(number: u16, spec: &RegisterSpec, node_count: u16, with: With) -> RegisterClient {
-        let all = u64::from(spec.clients) * 1_000_000;
-        let mean_interval =
-            all.checked_div(u64::from(spec.rate_per_second)).map(|us| Span(us.max(1)));
+        // The clients share the workload's rate equally.
+        let interval_micros =
+            (u64::from(spec.clients) * 1_000_000).checked_div(u64::from(spec.rate_per_second));
+        let mean_interval = interval_micros.map(|micros| Span(micros.max(1)));
         RegisterClient {
             me: Address::Client(number),
             node_count,
@@ -159,8 +175,8 @@ impl RegisterClient {
     /// requests are open and this one is skipped, the next one is scheduled and the same random
     /// values are drawn.
     fn on_tick(&mut self, out: &mut ClientOutbox) {
-        let Some(gap) = self.mean_interval else { return };
-        out.arm(ClientTimer::Next, jittered_interval(gap));
+        let Some(interval) = self.mean_interval else { return };
+        out.arm(ClientTimer::Next, jittered_interval(interval));
         // A run ends long before 2^32 requests, so the counter never saturates and serial numbers
         // stay unique.
         self.serial = self.serial.saturating_add(1);
@@ -176,37 +192,51 @@ impl RegisterClient {
 
     fn start_request(&mut self, serial: u32, out: &mut ClientOutbox) {
         let key = out.draw(&(1..=self.key_count.max(1)));
-        let reads = out.draw(&(1..=100)) <= u64::from(self.reads_percent);
+        let is_read = out.draw(&(1..=100)) <= u64::from(self.reads_percent);
+        // Check the limit only after those draws, so that a skipped request uses them up too.
         if self.open.len() >= OPEN_CALLS_MAX {
             return;
         }
         let Address::Client(number) = self.me else { return };
+
         // Randomly decide whether a write is a delete. This draw comes last, so that enabling
-        // deletes does not change the random values of `key` and `reads`.
-        let deletes =
-            self.deletes_percent > 0 && out.draw(&(1..=100)) <= u64::from(self.deletes_percent);
-        let value = if deletes { DELETED } else { value(number, serial) };
-        let write = Op::Write { key, value };
-        self.open_request(serial, if reads { Op::Read { key } } else { write }, out);
+        // deletes does not change the random values of `key` and `is_read`.
+        let mut is_delete = false;
+        if self.deletes_percent > 0 {
+            is_delete = out.draw(&(1..=100)) <= u64::from(self.deletes_percent);
+        }
+
+        let op = if is_read {
+            Op::Read { key }
+        } else if is_delete {
+            Op::Write { key, value: DELETED }
+        } else {
+            Op::Write { key, value: value(number, serial) }
+        };
+        self.open_request(serial, op, out);
     }
 
     fn open_request(&mut self, serial: u32, op: Op, out: &mut ClientOutbox) {
         let call = CallId { client: self.me, serial, attempt: 1 };
         out.note(ClientReport::Called { call, op });
+        // Each new request adds tokens to the retry budget.
         self.retry.called();
-        let (target, sent_at) = (self.select_node(call, out), out.now());
-        let open = OpenRequest {
+
+        let target = self.select_node(call, out);
+        let request = OpenRequest {
             op,
             transmission: 1,
             attempts_started: 1,
             redirects: 0,
             target,
-            sent_at,
+            sent_at: out.now(),
             awaits_response: true,
             permit: None,
         };
-        self.open.insert(serial, open);
+        self.open.insert(serial, request);
         self.send_attempt(call, out);
+
+        // The request is already closed if the breaker rejected it and it may not be retried.
         if self.open.contains_key(&serial) {
             out.arm(ClientTimer::Deadline { serial }, self.deadline..=self.deadline);
         }
@@ -214,64 +244,67 @@ impl RegisterClient {
 
     /// Sends an attempt for an open request to a node that the circuit breaker allows.
     fn send_attempt(&mut self, call: CallId, out: &mut ClientOutbox) {
-        let Some(open) = self.open.get(&call.serial) else { return };
-        let (wanted, tried) = (open.target, open.attempts_started);
-        let Some(to) = self.acquire_permit(wanted, tried, call, out) else {
-            out.note(ClientReport::Spared { call, by: "circuit breaker" });
-            return self.attempt_failed(call.serial, out);
+        let serial = call.serial;
+        let Some(&OpenRequest { op, target, attempts_started, .. }) = self.open.get(&serial) else {
+            return;
         };
-        let Some(open) = self.open.get_mut(&call.serial) else { return };
-        open.target = to;
-        let op = open.op;
+        let Some(to) = self.acquire_permit(target, attempts_started, call, out) else {
+            // Every circuit refuses. `Spared` records that a mechanism suppressed the attempt.
+            out.note(ClientReport::Spared { call, by: "circuit breaker" });
+            return self.attempt_failed(serial, out);
+        };
+        let Some(request) = self.open.get_mut(&serial) else { return };
+        request.target = to;
+
         if call.attempt > 1 {
             out.note(ClientReport::Retried { call, to });
         }
-        self.send_request(to, tried, call, op, out);
+        if self.is_broadcast(attempts_started) {
+            for node in 1..=self.node_count {
+                out.call(Address::Node(node), call, op);
+            }
+        } else {
+            out.call(to, call, op);
+        }
         if self.has_attempt_timeout {
-            let serial = call.serial;
             out.arm(ClientTimer::Patience { serial }, self.timeout..=self.timeout);
         }
     }
 
-    /// Sends a request to node `to`, or to all nodes if the protocol requires it. Some protocols
-    /// broadcast only retries, so the choice depends on `tried`: the number of attempts so far, not
-    /// counting redirects.
-    fn send_request(&self, to: Address, tried: u16, call: CallId, op: Op, out: &mut ClientOutbox) {
-        if !self.is_broadcast(tried) {
-            return out.call(to, call, op);
-        }
-        for node in 1..=self.node_count {
-            out.call(Address::Node(node), call, op);
-        }
-    }
-
-    /// Returns whether an attempt goes to every node.
-    fn is_broadcast(&self, tried: u16) -> bool {
+    /// Returns whether an attempt goes to every node. Some protocols broadcast only retries, so it
+    /// depends on the number of attempts so far, not counting redirects.
+    fn is_broadcast(&self, attempts: u16) -> bool {
         match self.call_policy.asks {
             Asks::One => false,
-            Asks::OneThenAll => tried > 1,
+            Asks::OneThenAll => attempts > 1,
             Asks::All => true,
         }
     }
 
     /// Records a response and returns whether enough nodes agree with it. Only each node's latest
     /// response counts.
-    fn has_matching_responses(&mut self, from: Address, serial: u32, outcome: Outcome) -> bool {
-        if self.call_policy.matching <= 1 || self.trusts_first {
+    fn record_response(&mut self, from: Address, serial: u32, outcome: Outcome) -> bool {
+        if !self.needs_several_responses() {
             return true;
         }
         let responses = self.responses.entry(serial).or_default();
         responses.insert(from, outcome);
-        let same = responses.values().filter(|other| **other == outcome).count();
-        same >= usize::from(self.call_policy.matching)
+        let matching = responses.values().filter(|other| **other == outcome).count();
+        matching >= usize::from(self.call_policy.matching)
+    }
+
+    fn needs_several_responses(&self) -> bool {
+        self.call_policy.matching > 1 && !self.trusts_first
     }
 
     /// Resends an open request to `to`, after a redirect or for a retry.
     fn resend(&mut self, serial: u32, to: Address, out: &mut ClientOutbox) {
-        let Some(open) = self.open.get_mut(&serial) else { return };
-        open.transmission = open.transmission.saturating_add(1);
-        (open.target, open.awaits_response, open.sent_at) = (to, true, out.now());
-        let call = CallId { client: self.me, serial, attempt: open.transmission };
+        let Some(request) = self.open.get_mut(&serial) else { return };
+        request.transmission = request.transmission.saturating_add(1);
+        request.target = to;
+        request.awaits_response = true;
+        request.sent_at = out.now();
+        let call = CallId { client: self.me, serial, attempt: request.transmission };
         self.send_attempt(call, out);
     }
 
@@ -282,94 +315,110 @@ impl RegisterClient {
         outcome: Outcome,
         out: &mut ClientOutbox,
     ) {
-        let serial = call.serial;
-        self.report_response(from, (call, outcome), out);
-        let Some(tried) = self.open.get(&serial).map(|open| open.attempts_started) else { return };
-        let one = !self.is_broadcast(tried);
-        let Some(open) = self.open.get(&serial) else { return };
+        self.report_response(from, call, outcome, out);
         if outcome == Outcome::Busy {
-            // Fail the current attempt if it went only to this busy node. If the attempt went to
-            // all nodes, keep waiting, because the others may still respond.
-            if one && call.attempt == open.transmission && open.awaits_response {
-                self.report_to_breaker(from, call, Ending::Failed, out);
-                self.attempt_failed(serial, out);
-            }
+            return self.on_busy(from, call, out);
+        }
+        // For the breaker, any other response is a success, even a redirect.
+        self.report_to_breaker(from, call, Ending::Succeeded, out);
+        match outcome {
+            Outcome::Redirect(to) => self.on_redirect(call, to, out),
+            _ => self.on_result(from, call, outcome, out),
+        }
+    }
+
+    /// Fails the current attempt if it went only to this busy node. If the attempt went to all
+    /// nodes, the client keeps waiting, because the others may still respond.
+    fn on_busy(&mut self, from: Address, call: CallId, out: &mut ClientOutbox) {
+        let Some(request) = self.open.get(&call.serial) else { return };
+        if request.awaits_response_to(call) && !self.is_broadcast(request.attempts_started) {
+            self.report_to_breaker(from, call, Ending::Failed, out);
+            self.attempt_failed(call.serial, out);
+        }
+    }
+
+    /// Follows a redirect, unless it arrives after the client has moved on. The attempt fails if
+    /// the redirect names no node, or is one too many.
+    fn on_redirect(&mut self, call: CallId, to: Option<Address>, out: &mut ClientOutbox) {
+        let Some(request) = self.open.get_mut(&call.serial) else { return };
+        if !request.awaits_response_to(call) {
             return;
         }
-        self.report_to_breaker(from, call, Ending::Succeeded, out);
-        let Some(open) = self.open.get_mut(&serial) else { return };
-        let Outcome::Redirect(to) = outcome else {
-            // Any response other than a redirect is the request's result. Accept it even if it
-            // answers an earlier attempt, because that attempt took effect.
-            let op = open.op;
-            if !self.has_matching_responses(from, serial, outcome) {
-                return;
-            }
-            // Prefer this node for later requests, but only if one response completes a request. If
-            // several are needed, this node merely happened to respond last.
-            if self.call_policy.matching <= 1 {
-                self.rotation.prefer(from);
-            }
-            self.close(serial, out);
-            return out.note(ClientReport::Returned { call, op, outcome });
-        };
-        if call.attempt != open.transmission || !open.awaits_response {
-            return; // a redirect that comes after the client has moved on
-        }
         match to {
-            Some(to) if open.redirects < HOPS_MAX => {
-                open.redirects += 1;
+            Some(to) if request.redirects < HOPS_MAX => {
+                request.redirects += 1;
                 self.rotation.follow(to);
-                self.resend(serial, to, out);
+                self.resend(call.serial, to, out);
             }
-            _ => self.attempt_failed(serial, out),
+            _ => self.attempt_failed(call.serial, out),
         }
+    }
+
+    /// Completes a request once enough nodes agree on its result. A response to an earlier attempt
+    /// counts too, because that attempt took effect.
+    fn on_result(&mut self, from: Address, call: CallId, outcome: Outcome, out: &mut ClientOutbox) {
+        let Some(&OpenRequest { op, .. }) = self.open.get(&call.serial) else { return };
+        let is_complete = self.record_response(from, call.serial, outcome);
+        if !is_complete {
+            return;
+        }
+
+        // Prefer this node for later requests, but only if one response completes a request. If
+        // several are needed, this node merely happened to respond last.
+        if self.call_policy.matching <= 1 {
+            self.rotation.prefer(from);
+        }
+        self.close(call.serial, out);
+        out.note(ClientReport::Returned { call, op, outcome });
     }
 
     /// Ends a failed attempt. Schedules a retry at another node, or abandons the request if no
     /// retry is allowed.
     fn attempt_failed(&mut self, serial: u32, out: &mut ClientOutbox) {
-        let Some(open) = self.open.get_mut(&serial) else { return };
-        open.awaits_response = false;
-        self.rotation.leave(open.target);
-        let wait = match self.retry.again(open.attempts_started) {
-            Ok(wait) => wait,
-            Err(no_more) => {
-                if no_more == NoMore::Budget {
-                    let call = CallId { client: self.me, serial, attempt: open.transmission };
-                    out.note(ClientReport::Spared { call, by: "retry budget" });
-                }
-                return self.give_up(serial, out);
+        let Some(request) = self.open.get_mut(&serial) else { return };
+        request.awaits_response = false;
+        self.rotation.leave(request.target);
+
+        match self.retry.again(request.attempts_started) {
+            Ok(delay) => {
+                request.attempts_started += 1;
+                request.redirects = 0;
+                out.disarm(ClientTimer::Patience { serial });
+                out.arm(ClientTimer::Retry { serial }, delay);
             }
-        };
-        open.attempts_started += 1;
-        open.redirects = 0;
-        out.disarm(ClientTimer::Patience { serial });
-        out.arm(ClientTimer::Retry { serial }, wait);
+            Err(NoMore::Budget) => {
+                let call = CallId { client: self.me, serial, attempt: request.transmission };
+                out.note(ClientReport::Spared { call, by: "retry budget" });
+                self.give_up(serial, out);
+            }
+            Err(NoMore::Attempts) => self.give_up(serial, out),
+        }
     }
 
     /// Reports a pending attempt that timed out to the monitors and the circuit breaker.
     fn report_timeout(&mut self, serial: u32, out: &mut ClientOutbox) {
         self.report_unresponsive_nodes(serial, out);
-        let Some(open) = self.open.get(&serial).copied().filter(|open| open.awaits_response) else {
+        let Some(&request) = self.open.get(&serial) else { return };
+        if !request.awaits_response {
             return;
-        };
-        let call = CallId { client: self.me, serial, attempt: open.transmission };
-        if !self.is_broadcast(open.attempts_started) {
-            self.report_to_breaker(open.target, call, Ending::Failed, out);
         }
-        if self.call_policy.matching > 1 && !self.trusts_first {
-            let kind = DecisionKind::TooFewReplies {
-                is_broadcast: self.is_broadcast(open.attempts_started),
-            };
+
+        let is_broadcast = self.is_broadcast(request.attempts_started);
+        if !is_broadcast {
+            let call = CallId { client: self.me, serial, attempt: request.transmission };
+            self.report_to_breaker(request.target, call, Ending::Failed, out);
+        }
+        // Record in the trace that the attempt timed out for lack of matching responses.
+        if self.needs_several_responses() {
+            let kind = DecisionKind::TooFewReplies { is_broadcast };
             out.trace(CallEvent::Decision(Decision { kind, request: Some((self.me, serial)) }));
         }
     }
 
     fn give_up(&mut self, serial: u32, out: &mut ClientOutbox) {
-        if let Some(open) = self.close(serial, out) {
-            let call = CallId { client: self.me, serial, attempt: open.transmission };
-            out.note(ClientReport::GaveUp { call, op: open.op });
+        if let Some(request) = self.close(serial, out) {
+            let call = CallId { client: self.me, serial, attempt: request.transmission };
+            out.note(ClientReport::GaveUp { call, op: request.op });
         }
     }
 
@@ -384,8 +433,8 @@ impl RegisterClient {
 }
 
 /// Returns the range for the time until the next request: 0.5 to 1.5 times the mean.
-fn jittered_interval(gap: Span) -> RangeInclusive<Span> {
-    Span(gap.0 / 2)..=Span(gap.0 + gap.0 / 2)
+fn jittered_interval(interval: Span) -> RangeInclusive<Span> {
+    Span(interval.0 / 2)..=Span(interval.0 + interval.0 / 2)
 }
 
 impl Client for RegisterClient {
@@ -393,9 +442,9 @@ impl Client for RegisterClient {
         self.breaker.has_rules_of_0_7 = out.has_rules_of_0_7;
         let first = out.draw(&(1..=u64::from(self.node_count.max(1))));
         self.rotation.begin(Address::Node(first as u16));
-        if let Some(gap) = self.mean_interval {
+        if let Some(interval) = self.mean_interval {
             // Start at a random offset in the first interval, so that clients are not synchronised.
-            out.arm(ClientTimer::Next, self.start..=self.start + gap);
+            out.arm(ClientTimer::Next, self.start..=self.start + interval);
         }
     }
 
@@ -403,8 +452,8 @@ impl Client for RegisterClient {
         match event {
             ClientEvent::Timeout(ClientTimer::Next) => self.on_tick(out),
             ClientEvent::Timeout(ClientTimer::Extra) => {
-                if let Some(gap) = self.surge_interval {
-                    out.arm(ClientTimer::Extra, jittered_interval(gap));
+                if let Some(interval) = self.surge_interval {
+                    out.arm(ClientTimer::Extra, jittered_interval(interval));
                     self.begin_extra_request(out);
                 }
             }
@@ -413,7 +462,7 @@ impl Client for RegisterClient {
                 self.attempt_failed(serial, out);
             }
             ClientEvent::Timeout(ClientTimer::Retry { serial }) => {
-                let attempt = self.open.get(&serial).map_or(1, |open| open.transmission + 1);
+                let attempt = self.open.get(&serial).map_or(1, |request| request.transmission + 1);
                 let to = self.select_node(CallId { client: self.me, serial, attempt }, out);
                 self.resend(serial, to, out);
             }
@@ -422,7 +471,8 @@ impl Client for RegisterClient {
                 self.give_up(serial, out);
             }
             ClientEvent::Timeout(ClientTimer::Probe { .. }) => {}
-            ClientEvent::Heard { aside, .. } => self.rotation.hear(aside, out.now()),
+            // A monitor reports a node's health.
+            ClientEvent::Heard { aside: report, .. } => self.rotation.hear(report, out.now()),
             ClientEvent::Answer { from, call, outcome } => {
                 self.on_response(from, call, outcome, out);
             }
@@ -453,21 +503,27 @@ impl Client for RegisterClient {
             (TIMEOUT, self.has_attempt_timeout),
             (BREAKER, self.breaker.on),
         ];
-        switches
-            .extend(self.monitors.as_ref().map(|_| (EJECTION, self.rotation.ejects_unhealthy())));
+        if self.monitors.is_some() {
+            switches.push((EJECTION, self.rotation.ejects_unhealthy()));
+        }
         switches
     }
 
     fn surge(&mut self, factor: u32, out: &mut ClientOutbox) {
-        let more = u64::from(factor.saturating_sub(1));
-        self.surge_interval =
-            self.mean_interval.filter(|_| more > 0).map(|gap| Span((gap.0 / more.max(1)).max(1)));
-        match self.surge_interval {
-            Some(gap) => out.arm(ClientTimer::Extra, Span::ZERO..=gap),
-            None => out.disarm(ClientTimer::Extra),
+        if let Some(mean_interval) = self.mean_interval
+            && factor > 1
+        {
+            // The usual requests continue, so extra ones arrive at `factor - 1` times their rate.
+            let interval = Span((mean_interval.0 / u64::from(factor - 1)).max(1));
+            self.surge_interval = Some(interval);
+            out.arm(ClientTimer::Extra, Span::ZERO..=interval);
+        } else {
+            self.surge_interval = None;
+            out.disarm(ClientTimer::Extra);
         }
     }
 
+    /// Sends the one request that a script asks for: a write or a read of `key`, at node `to`.
     fn request(&mut self, writes: bool, key: u64, to: Address, out: &mut ClientOutbox) {
         if self.open.len() >= OPEN_CALLS_MAX {
             return;
@@ -475,11 +531,8 @@ impl Client for RegisterClient {
         self.serial += 1;
         let value = value(self.me.index() as u16 + 1, self.serial);
         self.rotation.begin(to);
-        self.open_request(
-            self.serial,
-            if writes { Op::Write { key, value } } else { Op::Read { key } },
-            out,
-        );
+        let op = if writes { Op::Write { key, value } } else { Op::Read { key } };
+        self.open_request(self.serial, op, out);
     }
 
     fn burst(&mut self, calls: u32, out: &mut ClientOutbox) {

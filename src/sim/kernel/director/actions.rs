@@ -1,11 +1,15 @@
-//! What each sentence does to the clients, the timers and the nodes.
+//! Carries out script commands, called *sentences*, such as `crash n1` or `n2 times out`.
+//!
+//! Most sentences are actions. The others are *rules*, such as `drop Accept n1 -> n3`, which stay
+//! active and intercept messages (see `messages`). A sentence that can do nothing returns a `Miss`,
+//! which says why.
 
 use super::{Clock, Direction, Miss};
 use crate::sim::event_and_timer_text::timer_title;
 use crate::sim::kernel::schedule::pending_event::PendingEvent;
 use crate::sim::protocol::TimerKind;
 use crate::sim::rng::{Identity, mix};
-use crate::sim::script::directive::{Cue, NO_FAULT};
+use crate::sim::script::directive::{NO_FAULT, ScriptLine};
 use crate::sim::script::{Sentence, is_same_name};
 use crate::sim::trace::Causes;
 use crate::sim::{
@@ -26,11 +30,12 @@ struct Candidate<T> {
     timer: T,
 }
 
-/// Picks the earliest timer of the given name, or of the only kind of timeout that is running.
+/// Picks the earliest timer of the given name, or the earliest timeout if there is no name. Fails
+/// if none matches, or if the matches are of different kinds.
 fn choose<T: Copy>(candidates: &[Candidate<T>], name: Option<&str>) -> Result<T, Miss> {
-    let mut meant = candidates.iter().filter(|candidate| is_meant(candidate.kind, name));
-    if let Some(earliest) = meant.clone().min_by_key(|candidate| candidate.due)
-        && meant.all(|candidate| candidate.kind == earliest.kind)
+    let mut matching = candidates.iter().filter(|candidate| matches_name(candidate.kind, name));
+    if let Some(earliest) = matching.clone().min_by_key(|candidate| candidate.due)
+        && matching.all(|candidate| candidate.kind == earliest.kind)
     {
         return Ok(earliest.timer);
     }
@@ -42,7 +47,7 @@ fn choose<T: Copy>(candidates: &[Candidate<T>], name: Option<&str>) -> Result<T,
     Err(Miss::Timers(running))
 }
 
-fn is_meant(kind: TimerKind, name: Option<&str>) -> bool {
+fn matches_name(kind: TimerKind, name: Option<&str>) -> bool {
     match name {
         Some(name) => is_same_name(name, kind.name) || is_same_name(name, timer_title(kind.name)),
         None => kind.awaits && !RETRANSMISSIONS.contains(&kind.name),
@@ -50,23 +55,28 @@ fn is_meant(kind: TimerKind, name: Option<&str>) -> bool {
 }
 
 impl Direction<'_> {
-    pub(super) fn perform(&mut self, cue: Cue) -> Result<(), Miss> {
-        if !cue.sentence.is_rule()
-            && !matches!(cue.sentence, Sentence::Deliver(_) | Sentence::Stop)
-            && self.director.is_quiet()
-        {
+    pub(super) fn perform(&mut self, cue: ScriptLine) -> Result<(), Miss> {
+        // A new action ends the rules that have acted, once no message is in flight for them to
+        // catch. Delivering a message or stopping the clock does not count as a new action.
+        let is_new_action = !cue.sentence.is_rule()
+            && !matches!(cue.sentence, Sentence::Deliver(_) | Sentence::StopClock);
+        if is_new_action && self.director.is_quiet() {
             self.end_spent_rules();
         }
         match cue.sentence {
             Sentence::Request { client, writes, key, node } => {
                 self.request(client, writes, key, node);
             }
-            Sentence::Fire { who, timer } if who.is_node() => {
+            Sentence::Fire { owner: who, timer } if who.is_node() => {
                 self.fire_at_node(who, timer.as_deref(), cue.fault)?;
             }
-            Sentence::Fire { who, timer: Some(timer) } => self.fire_at_client(who, &timer)?,
-            Sentence::Fire { who, timer: None } => {
-                // A client that times out also retries, without its backoff.
+            Sentence::Fire { owner: who, timer: Some(timer) } => {
+                self.fire_at_client(who, &timer)?;
+            }
+            Sentence::Fire { owner: who, timer: None } => {
+                // A client that times out also retries, without its backoff. `Patience` is the
+                // timeout of one attempt. Only the timers' names matter, so any serial will do. The
+                // line succeeds if either timer fires.
                 let timed_out =
                     self.fire_at_client(who, ClientTimer::Patience { serial: 0 }.name());
                 let retried = self.fire_at_client(who, ClientTimer::Retry { serial: 0 }.name());
@@ -80,6 +90,7 @@ impl Direction<'_> {
                 return Err(Miss::NotCrashed);
             }
             Sentence::Restart(node) => {
+                // A node restarts when the faults that keep it down are healed.
                 for active in self.kernel.nodes[node.index()].faults.process_faults.clone() {
                     self.kernel.heal(active.fault, self.sink);
                 }
@@ -91,12 +102,16 @@ impl Direction<'_> {
                 return Err(Miss::NoFault);
             }
             Sentence::Heal(fault) => self.kernel.heal(fault, self.sink),
-            Sentence::Resume => self.finish(),
-            Sentence::Start { .. } | Sentence::Settle | Sentence::Stop => {}
+            Sentence::StartClock => self.finish(),
+            // `Start` took effect when the disks were built, and receiving any line stops the
+            // clock. `Settle` only ends the rules before it, which has happened by now.
+            Sentence::Start { .. } | Sentence::Settle | Sentence::StopClock => {}
         }
         Ok(())
     }
 
+    /// Makes a client send one read or write to `node`. The trace shows it as an ordinary request,
+    /// caused by the client's timer.
     fn request(&mut self, client: Address, writes: bool, key: u64, node: Address) {
         self.director.requests += 1;
         let identity = Identity(mix(SCRIPTED_REQUESTS | self.director.requests));
@@ -108,6 +123,7 @@ impl Direction<'_> {
         let host = &mut kernel.client_hosts[client.index()];
         host.client.request(writes, key, node, &mut kernel.client_outbox);
 
+        // Flag the request as scripted, so that a written value is displayed as A, B and so on.
         if let Some(names) = &mut kernel.names {
             names.is_scripted = true;
         }
@@ -131,14 +147,23 @@ impl Direction<'_> {
         );
     }
 
-    /// Records a fault that the director carries out itself. `place` only says where it acts.
-    pub(super) fn announce(&mut self, fault: FaultId, place: FaultPrimitive) -> EventId {
+    /// Records a fault that the director carries out itself, and returns the record that applies
+    /// it. The primitive `location` is not activated. It only tells the trace which node or link is
+    /// affected.
+    pub(super) fn announce(&mut self, fault: FaultId, location: FaultPrimitive) -> EventId {
         let injected = self.kernel.next_record();
         self.kernel.inject(fault, &Plan::default(), self.sink);
         let because = || Causes::from_slice(&[CausalParent::Of(injected)]);
-        self.kernel.emit(self.sink, None, because, EventKind::Pulled { fault, lever: place.into() })
+        self.kernel.emit(
+            self.sink,
+            None,
+            because,
+            EventKind::Pulled { fault, lever: location.into() },
+        )
     }
 
+    /// Fires a node's timer now. Unless `fault` is `NO_FAULT`, the trace shows this as a brief
+    /// timing fault.
     fn fire_at_node(
         &mut self,
         node: Address,
@@ -160,19 +185,21 @@ impl Direction<'_> {
                 });
             }
         }
-        // The chosen key is copied, so that all those listed can be released.
+        // `timer_keys` allocated a handle for each timer. Copy the chosen one, and release them
+        // all.
         let chosen = choose(&candidates, name).map(|key| program.copy_key(key));
         for key in keys {
             program.release_timer_key(key);
         }
         let timer = chosen?;
         if fault != NO_FAULT {
-            let place = FaultPrimitive::Clock {
+            // A clock fault that changes nothing, for the trace to cite as the timer's cause.
+            let location = FaultPrimitive::Clock {
                 node: NodeSelector::Only(vec![node]),
                 step_us: 0,
                 drift_ppm: 0,
             };
-            let applied = self.announce(fault, place);
+            let applied = self.announce(fault, location);
             if let Some(armed) = self.kernel.program.armed(node.index(), timer) {
                 armed.delayed_by = Some(applied);
             }
@@ -198,6 +225,7 @@ impl Direction<'_> {
         }
 
         let timer = choose(&candidates, Some(name))?;
+        // `fire_client_timer` ignores a timer that is not due now.
         if let Some(armed) = armed_timers.get_mut(timer.number()) {
             armed.due = self.kernel.now;
         }

@@ -1,11 +1,17 @@
-//! Drops, holds, duplicates and delivers chosen messages.
+//! Drops, holds, duplicates and delivers the messages that a script or the user selects.
+//!
+//! A *rule* is an active script line, such as `drop Accept n1 -> n3` or `crash n1 after 1 Promise`.
+//! It selects messages by a `Pattern`. A pattern with a *rank*, as in `#2 Accept n1 -> n3`, selects
+//! only that match, counting from 1.
+//!
+//! Each rule has a fault ID. The fault is injected when the rule first acts. That of a `drop`,
+//! `hold` or `duplicate` rule is healed once the rule has ended and holds no message.
 
 use super::{Direction, Director, HeldByRule, Miss, Rule};
-use crate::sim::collections::Sort;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::{Envelope, PendingEvent};
-use crate::sim::script::directive::Cue;
-use crate::sim::script::{Fate, Pattern, Sentence};
+use crate::sim::script::directive::ScriptLine;
+use crate::sim::script::{Interception, Pattern, Sentence};
 use crate::sim::{
     Address, DropReason, EventId, FaultId, FaultPrimitive, LinkImpairment, MessageSummary,
     NodeSelector, ProcessState, Sim,
@@ -19,6 +25,7 @@ pub(crate) struct Waiting {
     pub detail: MessageSummary,
     pub sent: EventId,
     pub is_held: bool,
+    /// Position in `Director::held` if the message is held, and otherwise in `Director::agenda`.
     index: usize,
 }
 
@@ -27,7 +34,7 @@ impl Director {
     pub fn waiting(&self, world: &dyn Sim) -> Vec<Waiting> {
         let Some(kernel) = Kernel::of(world) else { return Vec::new() };
         let describe = |envelope: &Envelope, index: usize, is_held: bool| {
-            let (from, to, detail) = kernel.heading(envelope);
+            let Heading { from, to, detail } = kernel.heading(envelope);
             Waiting { from, to, detail, sent: envelope.sent, is_held, index }
         };
         let mut waiting = Vec::new();
@@ -39,7 +46,7 @@ impl Director {
         for (index, envelope) in self.held().enumerate() {
             waiting.push(describe(envelope, index, true));
         }
-        waiting.order_by_key(|message| message.sent);
+        waiting.sort_by_key(|message| message.sent);
         waiting
     }
 }
@@ -50,13 +57,20 @@ impl Rule {
     }
 }
 
+/// The sender, recipient and summary of a message, as the trace shows them.
+struct Heading {
+    from: Address,
+    to: Address,
+    detail: MessageSummary,
+}
+
 impl Kernel {
-    fn heading(&self, envelope: &Envelope) -> (Address, Address, MessageSummary) {
-        (
-            self.public_address(envelope.from),
-            self.public_address(envelope.to),
-            self.describe(envelope.payload),
-        )
+    fn heading(&self, envelope: &Envelope) -> Heading {
+        Heading {
+            from: self.public_address(envelope.from),
+            to: self.public_address(envelope.to),
+            detail: self.describe(envelope.payload),
+        }
     }
 }
 
@@ -65,7 +79,7 @@ impl Direction<'_> {
     fn take(&mut self, pattern: &Pattern) -> Option<Envelope> {
         let waiting = self.director.waiting(self.kernel);
         let mut matching = waiting.iter().filter(|message| {
-            pattern.matches((message.from, message.to, &message.detail), self.kernel.naming)
+            pattern.matches(message.from, message.to, &message.detail, self.kernel.naming)
         });
         let found = matching.nth(pattern.rank.unwrap_or(1) as usize - 1)?;
         if found.is_held {
@@ -79,6 +93,7 @@ impl Direction<'_> {
         Some(envelope)
     }
 
+    /// Delivers the waiting message of the pattern's rank, or all matching ones if it has no rank.
     pub(super) fn deliver(&mut self, pattern: &Pattern) -> Result<(), Miss> {
         let mut next = Some(self.take(pattern).ok_or(Miss::NoMessage)?);
         while let Some(envelope) = next {
@@ -89,7 +104,7 @@ impl Direction<'_> {
     }
 
     /// Arms a rule. In manual mode, one that names a waiting message acts on it at once.
-    pub(super) fn arm(&mut self, cue: Cue) {
+    pub(super) fn arm(&mut self, cue: ScriptLine) {
         let named_message = match &cue.sentence {
             Sentence::Intercept(_, pattern)
                 if self.director.is_manual && pattern.rank.is_some() =>
@@ -107,6 +122,7 @@ impl Direction<'_> {
         }
     }
 
+    /// Processes an event. A message must first pass the rules.
     pub(super) fn process(&mut self, event: PendingEvent) {
         let PendingEvent::Deliver(envelope) = event else {
             return self.kernel.process_pending(event, self.sink);
@@ -122,11 +138,11 @@ impl Direction<'_> {
 
     /// Counts a message in every rule whose pattern it matches. Returns the first rule that acts on it.
     fn count_against_rules(&mut self, envelope: &Envelope) -> Option<usize> {
-        let (from, to, detail) = self.kernel.heading(envelope);
+        let Heading { from, to, detail } = self.kernel.heading(envelope);
         let mut first = None;
         for (index, rule) in self.director.rules.iter_mut().enumerate() {
             if let Sentence::Intercept(_, pattern) = &rule.cue.sentence
-                && pattern.matches((from, to, &detail), self.kernel.naming)
+                && pattern.matches(from, to, &detail, self.kernel.naming)
             {
                 rule.seen += 1;
                 if first.is_none() && pattern.rank.is_none_or(|rank| rank == rule.seen) {
@@ -137,12 +153,13 @@ impl Direction<'_> {
         first
     }
 
-    /// Applies a rule to a message. Returns the message if it goes on.
+    /// Applies the rule at `index` to a message. Returns the message if it should still be
+    /// delivered, as the original of a duplicate is.
     fn intercept(&mut self, index: usize, envelope: Envelope) -> Option<Envelope> {
-        let Rule { cue: Cue { fault, sentence, .. }, applied, .. } =
+        let Rule { cue: ScriptLine { fault, sentence, .. }, applied, .. } =
             self.director.rules[index].clone();
-        let Sentence::Intercept(fate, pattern) = sentence else { return Some(envelope) };
-        let (from, to, _) = self.kernel.heading(&envelope);
+        let Sentence::Intercept(interception, pattern) = sentence else { return Some(envelope) };
+        let Heading { from, to, .. } = self.kernel.heading(&envelope);
         let applied = match applied {
             Some(applied) => applied,
             None => self.announce_on_link(fault, from, to),
@@ -151,37 +168,41 @@ impl Direction<'_> {
         self.kernel.count_event(envelope.identity);
 
         let delayed = Envelope { delayed_by: Some(applied), ..envelope };
-        match fate {
-            Fate::Drop => {
+        match interception {
+            Interception::Drop => {
                 let why = DropReason::Fault(fault);
                 self.kernel.drop_message(&envelope, why, Some(applied), self.sink);
             }
-            Fate::Hold => {
+            Interception::Hold => {
+                // Like a lost message, a held one can explain a timeout at either end.
                 self.kernel.record_missed_message(to, applied, from);
                 self.kernel.record_missed_message(from, applied, to);
                 self.director.held.push(HeldByRule { fault, envelope: delayed });
             }
-            Fate::Duplicate => {
+            Interception::Duplicate => {
                 let payload = self.kernel.copy_payload(envelope.payload);
                 let copy = Envelope { payload, identity: delayed.identity.twin(), ..delayed };
                 self.director.held.push(HeldByRule { fault, envelope: copy });
             }
         }
+        // A rule with a rank acts only once.
         if pattern.rank.is_some() {
             self.director.rules.remove(index);
             self.heal_if_over(fault);
         }
-        (fate == Fate::Duplicate).then_some(envelope)
+        (interception == Interception::Duplicate).then_some(envelope)
     }
 
+    /// Records the start of a rule's fault in the trace, without impairing the link.
     fn announce_on_link(&mut self, fault: FaultId, from: Address, to: Address) -> EventId {
         let from = NodeSelector::Only(vec![from]);
         let to = NodeSelector::Only(vec![to]);
         self.announce(fault, FaultPrimitive::Link { from, to, fate: LinkImpairment::default() })
     }
 
+    /// Delivers a message, then crashes the receiver if that completes a `crash ... after` rule.
     fn arrive(&mut self, envelope: Envelope) {
-        let (_, to, detail) = self.kernel.heading(&envelope);
+        let Heading { to, detail, .. } = self.kernel.heading(&envelope);
         self.kernel.process_pending(PendingEvent::Deliver(envelope), self.sink);
         if !to.is_node() || self.process_state(to) == ProcessState::Down {
             return;
@@ -190,7 +211,7 @@ impl Direction<'_> {
         for rule in &mut self.director.rules {
             if let Sentence::CrashAfter { node, name, .. } = &rule.cue.sentence
                 && *node == to
-                && self.kernel.naming.means(name, &detail)
+                && self.kernel.naming.refers_to(name, &detail)
             {
                 rule.seen += 1;
             }
@@ -203,6 +224,7 @@ impl Direction<'_> {
         }
     }
 
+    /// Ends all rules, and records those that never acted as having matched no message.
     pub(super) fn end_rules(&mut self) {
         self.end_spent_rules();
         for rule in self.director.rules.drain(..) {
@@ -210,7 +232,8 @@ impl Direction<'_> {
         }
     }
 
-    /// Ends the rules that have acted. By hand, the others were typed ahead of their action.
+    /// Ends the rules that have acted. The others stay, because in manual mode the user enters a
+    /// rule before the action that it is meant for.
     pub(super) fn end_spent_rules(&mut self) {
         let spent: Vec<Rule> =
             self.director.rules.extract_if(.., |rule| rule.applied.is_some()).collect();
@@ -219,6 +242,7 @@ impl Direction<'_> {
         }
     }
 
+    /// Heals a rule's fault once neither the rule nor any message that it held remains.
     fn heal_if_over(&mut self, fault: FaultId) {
         let has_rule = self.director.rules.iter().any(|rule| rule.cue.fault == fault);
         if !has_rule && !self.director.holds(fault) {

@@ -1,7 +1,19 @@
-//! Runs a script, or the user's sentences. A run that has neither has no `Director`.
+//! The director, which controls the order of events in a scripted run or in manual mode. Other runs
+//! have no `Director`.
 //!
-//! While the clock is stopped, the director empties the kernel's queue after each step. It keeps the
-//! timers aside, and processes the rest one event at a time.
+//! A script is a list of commands, called *sentences*. In manual mode, the user enters them one by
+//! one. A sentence is either an *action*, or a *rule* that applies to messages until the next
+//! action:
+//!
+//! ```text
+//! c1 writes k1 at n1      an action
+//! drop Accept n1 -> n3    a rule for the messages that the write causes
+//! crash n1                the next action, which begins once no message or write is in flight
+//! ```
+//!
+//! Meanwhile, the *clock is stopped*: messages and disk writes still take time, but no timer fires
+//! by itself. To achieve that, the director empties the kernel's queue after each step. It sets the
+//! timers aside, and puts the other events on its own *agenda*, which it processes one at a time.
 
 mod actions;
 mod clock;
@@ -13,37 +25,45 @@ pub(crate) use self::messages::Waiting;
 use super::Kernel;
 use super::schedule::pending_event::{Envelope, PendingEvent};
 use crate::sim::rng::Identity;
-use crate::sim::script::directive::Cue;
+use crate::sim::script::directive::ScriptLine;
 use crate::sim::script::{Naming, Sentence};
 use crate::sim::{EventId, FaultId, Instant, Sim, Span, TraceSink};
 
-/// The least time between two events while the clock is stopped. A command takes 1 µs, so one fits
-/// between any two.
+/// The least time between two events while the clock is stopped, in microseconds. A user's command
+/// takes 1 µs, so one fits between any two events.
 const GAP: Span = Span(2);
 
+/// Whether timers run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Clock {
     #[default]
     Running,
     StoppedSince(Instant),
+    /// Timers run for the duration of a `wait` action, and then stop again.
     RunningUntil(Instant),
 }
 
 /// Why a line did nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Miss {
+    /// No message matched the pattern.
     NoMessage,
-    /// No timer matched, or several did. These are running.
+    /// No timer matched, or several kinds did. Lists the timers that are running.
     Timers(Vec<&'static str>),
+    /// The node is down, or is paused and so cannot fire a timer.
     NotRunning,
+    /// The node to restart is not down.
     NotCrashed,
+    /// The fault to heal is not active.
     NoFault,
     NotReached,
 }
 
+/// An active `drop`, `hold`, `duplicate` or `crash ... after` line.
 #[derive(Clone, Debug)]
 struct Rule {
-    cue: Cue,
+    cue: ScriptLine,
+    /// Number of messages that have matched so far.
     seen: u32,
     /// The record at which the rule first acted.
     applied: Option<EventId>,
@@ -59,23 +79,29 @@ struct HeldByRule {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Director {
     pub clock: Clock,
-    /// The lines that have not begun.
-    pub cues: VecDeque<Cue>,
-    /// The lines that have begun, each with the id that the next record had then.
-    pub begun: Vec<(Cue, EventId)>,
+    /// The script's lines that have not begun. A *cue* is a script line.
+    pub cues: VecDeque<ScriptLine>,
+    /// The lines that have begun, each with the ID of the first trace record after its start.
+    pub begun: Vec<(ScriptLine, EventId)>,
+    /// The lines that did nothing, by index.
     pub misses: Vec<(usize, Miss)>,
     /// Whether the clock stays stopped after the last line.
     pub is_manual: bool,
     /// The seed that takes over when the script ends.
     seed: Option<u64>,
+    /// Number of scripted client requests so far, which gives each its own random values.
     requests: u64,
     rules: Vec<Rule>,
     held: Vec<HeldByRule>,
+    /// The timers' entries that were taken from the kernel's queue, with their original times.
     timers: Vec<(Instant, PendingEvent)>,
+    /// The other events that were taken from the kernel's queue, in processing order.
     agenda: VecDeque<(Instant, PendingEvent)>,
 }
 
-/// Names the protocol's rules that a switch can turn off, and the seed for after the script, if any.
+/// Sets up a new world. `rules` names the protocol's own rules that a switch can turn off, which
+/// are unrelated to script rules. `seed` is the seed for after the script. It is `None` if there is
+/// no script, and then no director is created.
 pub(crate) fn prepare(world: &mut dyn Sim, rules: &'static [&'static str], seed: Option<u64>) {
     if let Some(kernel) = Kernel::of_mut(world) {
         kernel.rules = rules;
@@ -99,7 +125,8 @@ impl Director {
         Kernel::of(world)?.director.as_deref()
     }
 
-    /// Returns whether nothing more happens until the next line.
+    /// Returns whether the clock is stopped and nothing is in flight, so that the next action can
+    /// begin.
     pub fn is_quiet(&self) -> bool {
         use PendingEvent::{Deliver, StartFault, Synced, WorkDone};
         let is_work = |(_, event): &(_, _)| {
@@ -108,7 +135,7 @@ impl Director {
         matches!(self.clock, Clock::StoppedSince(_)) && !self.agenda.iter().any(is_work)
     }
 
-    /// Returns the record that sent the message whose arrival is the next event, if it is one.
+    /// If the next event is a message's arrival, returns the trace record that sent the message.
     pub fn next_arrival(&self) -> Option<EventId> {
         let (_, PendingEvent::Deliver(envelope)) = self.agenda.front()? else { return None };
         Some(envelope.sent)
@@ -120,6 +147,7 @@ impl Director {
         armed.map(|rule| (rule.cue.line, Miss::NoMessage)).chain(self.misses.iter().cloned())
     }
 
+    /// Returns whether the rule with this fault ID is holding back a message.
     pub fn holds(&self, fault: FaultId) -> bool {
         self.held.iter().any(|held| held.fault == fault)
     }
@@ -137,6 +165,7 @@ impl Director {
         self.held.iter().map(|held| &held.envelope)
     }
 
+    /// Returns the time of the next step, or `None` if there is nothing to do.
     pub(super) fn next_at(&self, kernel: &Kernel) -> Option<Instant> {
         let queued = kernel.queue.next_at();
         match self.clock {
@@ -150,7 +179,8 @@ impl Director {
     }
 }
 
-/// The director at work on a kernel.
+/// A director together with the kernel and the trace that it acts on, for one `Kernel::direct`
+/// call.
 pub(super) struct Direction<'a> {
     director: &'a mut Director,
     kernel: &'a mut Kernel,
@@ -158,12 +188,15 @@ pub(super) struct Direction<'a> {
 }
 
 impl Kernel {
+    /// Runs `work` with the director, creating one if needed. Then releases the messages of healed
+    /// faults and, if the clock is stopped, takes over the newly scheduled events.
     #[cold]
     pub(super) fn direct<T>(
         &mut self,
         sink: &mut TraceSink,
         work: impl FnOnce(&mut Direction<'_>) -> T,
     ) -> T {
+        // Move the director out of the kernel, so that both can be borrowed mutably.
         let mut director = self.director.take().unwrap_or_default();
         let mut direction = Direction { director: &mut director, kernel: self, sink };
         let result = work(&mut direction);
@@ -175,8 +208,10 @@ impl Kernel {
 }
 
 impl Direction<'_> {
-    /// Queues a line of the script, or carries out a timed sentence, which ends the script.
-    pub fn receive(&mut self, cue: Cue) {
+    /// Stops the clock and accepts a line. The script's lines all arrive at time zero, and are
+    /// queued. A later line is a manual command: it runs at once, and cancels the rest of the
+    /// script.
+    pub fn receive(&mut self, cue: ScriptLine) {
         self.stop_clock();
         if self.kernel.now == Instant::ZERO {
             self.silence_clients();
@@ -187,6 +222,8 @@ impl Direction<'_> {
         self.begin(cue);
     }
 
+    /// Takes one step: processes an event, begins the next action or ends a `wait`. Returns `false`
+    /// if there is nothing to do.
     pub fn advance(&mut self) -> bool {
         let Some(at) = self.director.next_at(self.kernel) else { return false };
         let time_before = self.kernel.now;
@@ -198,6 +235,7 @@ impl Direction<'_> {
                 if let Some((_, event)) = self.kernel.queue.pop() {
                     self.process(event);
                 }
+                // An event without effect, such as a canceled timer, must not advance time.
                 if self.kernel.event_count == events_before {
                     self.kernel.now = time_before;
                 }
@@ -210,6 +248,7 @@ impl Direction<'_> {
                 }
             }
         }
+        // These steps always advance time, so each counts as an event.
         self.kernel.count_event(Identity(0));
         true
     }
@@ -227,7 +266,9 @@ impl Direction<'_> {
         }
     }
 
-    fn begin(&mut self, cue: Cue) {
+    /// Performs a line, and records that it began and whether it did nothing. `settle` is not
+    /// listed as begun, since it only ends the rules before it.
+    fn begin(&mut self, cue: ScriptLine) {
         if cue.sentence != Sentence::Settle {
             self.director.begun.push((cue.clone(), self.kernel.next_record()));
         }
@@ -237,6 +278,8 @@ impl Direction<'_> {
         }
     }
 
+    /// Ends the script or manual mode: releases held messages, starts the timers, and switches from
+    /// the script's fixed seed to the run's own.
     fn finish(&mut self) {
         self.end_rules();
         for held in &self.director.held {

@@ -1,4 +1,8 @@
 //! The faults active on one node. Each applied primitive is stored until its fault heals.
+//!
+//! A *primitive* is one change that a fault makes, such as a slowdown. In every struct here,
+//! `fault` identifies the fault, so that healing can remove the entry. `applied` is the trace
+//! record that applied the primitive, which later records cite as their cause.
 
 use super::misconfiguration::Setting;
 use super::stale_or_wrong_reads::GrayReadState;
@@ -105,7 +109,9 @@ pub(crate) struct ActiveProcessFault {
 pub(crate) struct SwitchOverride {
     pub fault: FaultId,
     pub applied: EventId,
+    /// The setting's name, or `None` for the protocol's first setting.
     pub switch: Option<String>,
+    /// The new value, or `None` to invert the current one.
     pub on: Option<bool>,
 }
 
@@ -143,6 +149,7 @@ impl ActiveByzantineFault {
     /// Returns whether this fault alters messages sent to `receiver`.
     pub fn alters_messages_to(&self, receiver: Address) -> bool {
         match &self.behavior {
+            // `Tell` forges messages. Without a target, it forges those to everyone.
             Lie::Tell { to: None, .. } => true,
             Lie::Tell { to: Some(target), .. } => target.members().contains(&receiver),
             _ => false,
@@ -160,7 +167,8 @@ pub(crate) struct ActiveBitFlips {
 }
 
 impl ActiveBitFlips {
-    /// Returns whether a checksum detects the flips. A faulty CPU flips bits before it is computed.
+    /// Returns whether a checksum detects the flips. It does for flips in transit, but a faulty CPU
+    /// flips bits before the checksum is computed.
     pub fn is_detectable(&self) -> bool {
         self.site == CorruptionSite::Transit
     }
@@ -215,6 +223,8 @@ impl ActiveFaults {
                 self.slowdowns.push(ActiveSlowdown { fault, applied, extra_time: time });
             }
             FaultPrimitive::Gray { rate, delay, .. } => {
+                // A fault has at most one dropping entry and one delaying entry, so a later stage
+                // replaces the earlier one of its kind.
                 let drops = |delay: Span| delay == Span::ZERO;
                 self.gray_faults
                     .retain(|old| old.fault != fault || drops(old.delay) != drops(delay));

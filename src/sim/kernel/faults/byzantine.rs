@@ -46,6 +46,7 @@ impl SecondInstance {
     fn is_seen_by(&self, who: Address) -> bool {
         match who {
             Address::Node(_) => self.seen_by.contains(&who),
+            // Clients are split evenly between the two instances.
             Address::Client(number) => number % 2 == 0,
             Address::Monitor(_) => false,
         }
@@ -93,6 +94,7 @@ impl Kernel {
         if !who.is_node() || who.index() >= self.node_count {
             return;
         }
+        // Only `Tell` forges messages, so the kind is a placeholder for the other behaviors.
         let lie_kind = if let Lie::Tell { says, .. } = lie { *says } else { LieKind::Contrary };
         let signer = ByzantineSigner::new(who, lie_kind, colluders.to_vec());
         let active = ActiveByzantineFault { fault, applied, behavior: lie.clone(), signer };
@@ -115,9 +117,12 @@ impl Kernel {
     ) {
         let mut node = self.nodes[public_address.index()].clone();
         let internal_address = Address::Node(self.nodes.len() as u16 + 1);
+        // Unsent and unread messages stay with the first instance. The copy's disk starts with all
+        // writes synced.
         node.held_messages.clear();
         node.inbox.clear();
         node.last_synced = node.last_write;
+        // Each message or timer handle has a single owner, so the copy needs its own.
         for pending in node.workers.iter_mut().flat_map(Worker::iter_mut) {
             self.duplicate_handles(pending);
         }
@@ -125,6 +130,8 @@ impl Kernel {
             *handle = self.program.copy(*handle);
         }
         self.program.clone_instance(public_address.index());
+        // Schedule the copied timers. New identities keep the two instances from drawing the same
+        // random values when they fire.
         for timer in self.program.timer_keys(internal_address.index()) {
             let armed = self
                 .program
@@ -163,6 +170,7 @@ impl Kernel {
             node.faults.byzantine_faults.retain(|active| active.fault != fault);
             let replays =
                 |active: &ActiveByzantineFault| matches!(active.behavior, Lie::Replay { .. });
+            // Free the remembered messages once no fault can replay them.
             if !node.faults.byzantine_faults.iter().any(replays) {
                 for (_, handle) in node.replay_history.drain(..) {
                     self.program.discard(handle);
@@ -220,6 +228,7 @@ impl Kernel {
             .zip(receivers_second)
             .is_some_and(|(ours, theirs)| ours.fault == theirs.fault);
 
+        // Both instances send to all peers, but each peer hears from only one of them.
         if let Some(second) = senders_second
             && !collude
             && second.is_seen_by(to) != is_from_second
@@ -254,8 +263,8 @@ impl Kernel {
         altered_by
     }
 
-    /// Tells a watcher of a fault that would have altered a message if it could sign for other nodes.
-    /// That leaves no record, and the fault stays latent, but the run has tested the signatures.
+    /// Notes, for display, that signatures have prevented a forgery. Such a fault changes nothing
+    /// and leaves no trace record, so it would otherwise look as if it had never been tested.
     pub(crate) fn note_prevented_forgery(
         &mut self,
         me: Address,
@@ -270,6 +279,7 @@ impl Kernel {
         }) else {
             return;
         };
+        // Try the forgery on a copy, as if the node could sign for every node.
         let all = self.node_addresses().collect();
         let signer = ByzantineSigner::new(active.signer.me(), active.signer.lie_kind(), all);
         let copy = self.program.copy(handle);
@@ -292,6 +302,7 @@ impl Kernel {
         else {
             return (outcome, None);
         };
+        // Only reads are forged: by denying that the value exists, or by returning a wrong one.
         match (active.signer.lie_kind(), outcome) {
             (LieKind::Denial, Outcome::Read(Some(_))) => {
                 (Outcome::Read(None), Some(active.applied))

@@ -4,6 +4,8 @@
 //! read. It does not detect a wrong computation or corrupted memory. A scrubber reads disks in the
 //! background and repairs checksum failures from a mirror.
 
+use std::ops::RangeInclusive;
+
 use super::active_on_node::{ActiveBitFlips, ActiveProcessFault};
 use super::disk_writes::{FSYNC, WATCHDOG};
 use crate::sim::address::Address;
@@ -26,6 +28,12 @@ pub const CHECKSUM: &str = "checksum";
 /// Name of the on/off setting that enables the disk scrubber.
 pub const SCRUB: &str = "scrub";
 
+/// The range of the random number from which a protocol or disk picks the bit to flip. Changing
+/// the bounds would change recorded runs.
+const BIT_SELECTORS: RangeInclusive<u64> = 0..=u64::MAX - 1;
+/// The bits of a read value that a faulty CPU may flip.
+const VALUE_BITS: RangeInclusive<u64> = 0..=31;
+
 /// On/off settings for the fault-tolerance mechanisms built into the kernel.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own")]
@@ -41,7 +49,9 @@ pub(crate) struct Safeguards {
 }
 
 impl Kernel {
-    /// Activates a corruption fault on a node. Memory and disk bit flips happen immediately.
+    /// Activates a corruption fault on a node. In memory or on disk, one bit flips immediately. In
+    /// transit or in a faulty CPU (`Core`), bits flip later, in the fraction `rate` of sent
+    /// messages.
     pub(super) fn apply_corruption(
         &mut self,
         who: Address,
@@ -53,7 +63,7 @@ impl Kernel {
     ) {
         let node = &mut self.nodes[who.index()];
         let identity = Identity(mix(u64::from(fault.0))).child(who.index() as u64);
-        let bit = self.rng.number(identity, Purpose::Fault(fault.0), &(0..=u64::MAX - 1));
+        let bit = self.rng.number(identity, Purpose::Fault(fault.0), &BIT_SELECTORS);
         let flipped = match site {
             CorruptionSite::Memory if node.process_state == ProcessState::Down => false,
             CorruptionSite::Memory => self.program.flip_state(who.index(), bit),
@@ -69,6 +79,7 @@ impl Kernel {
         let because = || Causes::from_slice(&[CausalParent::Of(applied)]);
         let id = self.emit(sink, Some(who), because, EventKind::Corrupted { spot: site });
         let node = &mut self.nodes[who.index()];
+        // `state_corrupted_by` tracks damage in memory, and `corrupted_by` damage on disk.
         if site == CorruptionSite::Memory {
             node.state_corrupted_by = Some(id);
         } else {
@@ -93,8 +104,7 @@ impl Kernel {
             if !self.rng.hits(identity.child(draws::FLIPS_BIT), purpose, flips.rate) {
                 continue;
             }
-            let bit =
-                self.rng.number(identity.child(draws::FLIPPED_BIT), purpose, &(0..=u64::MAX - 1));
+            let bit = self.rng.number(identity.child(draws::FLIPPED_BIT), purpose, &BIT_SELECTORS);
             if self.program.flip(handle, bit) {
                 flipped_by = Some(*flips);
             }
@@ -116,7 +126,7 @@ impl Kernel {
             if flips.site == CorruptionSite::Core
                 && self.rng.hits(identity.child(draws::FLIPS_BIT), purpose, flips.rate)
             {
-                let bit = self.rng.number(identity.child(draws::FLIPPED_BIT), purpose, &(0..=31));
+                let bit = self.rng.number(identity.child(draws::FLIPPED_BIT), purpose, &VALUE_BITS);
                 return (Outcome::Read(Some(value ^ (1 << bit))), Some(flips.applied));
             }
         }
@@ -146,6 +156,7 @@ impl Kernel {
         }
         let Some((fault, id)) = node.corrupted_by else { return true };
         if !self.safeguards.checksum {
+            // Nothing detects the damage, so the node loads it into memory.
             node.state_corrupted_by = Some(id);
             return true;
         }

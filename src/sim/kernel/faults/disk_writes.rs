@@ -72,6 +72,7 @@ impl Kernel {
         let applied = node.faults.latest_write_fault();
         let is_first = node.stalled_writes.is_empty();
         node.stalled_writes.push(confirmation);
+        // Trace only the start of the stall, and not every write that queues up behind it.
         if is_first {
             let because = || std::iter::once(saved).chain(applied).map(CausalParent::Of).collect();
             self.emit(
@@ -97,6 +98,8 @@ impl Kernel {
     /// node that waits for a hung disk may never write again.
     pub(super) fn switch_watchdog(&mut self, on: bool) {
         let was_on = std::mem::replace(&mut self.safeguards.watchdog, on);
+        // Runs recorded with release 0.7.0 watch only new writes. If the watchdog is off,
+        // `set_watchdog` does nothing.
         if was_on || !self.program.follows(RULES_AFTER_0_7) {
             return;
         }
@@ -128,6 +131,7 @@ impl Kernel {
     ) {
         let node = &self.nodes[me.index()];
         let is_waiting = node.incarnation == incarnation && node.last_synced < write_id;
+        // The crash lasts as long as the disk fault, so without such a fault there is no crash.
         let Some(active) = node.faults.write_faults.last().copied() else { return };
         if !self.safeguards.watchdog || !is_waiting {
             return;
@@ -141,6 +145,7 @@ impl Kernel {
             return;
         }
         self.count_event(Identity(mix(me.index() as u64)));
+        // Credit the watchdog in the trace with containing the fault.
         self.record_containment(me, "disk watchdog", me, active.applied, sink);
         let crash = ActiveProcessFault {
             fault: active.fault,

@@ -59,6 +59,7 @@ impl Kernel {
         if faults.rejections.is_empty() {
             return false;
         }
+        // A fault that kills only the process both crashes the node and refuses its connections.
         let spares_host = |crash: &ActiveProcessFault| {
             let mut rejections = faults.rejections.iter();
             rejections
@@ -147,6 +148,8 @@ impl Kernel {
         }
     }
 
+    /// Fails the requests that a dying process has accepted. The protocol handles the exit for
+    /// those in progress, and the kernel refuses those that are still unread in the inbox.
     fn reset_connections(&mut self, who: Address, why: Exit, cause: EventId, sink: &mut TraceSink) {
         let identity = Identity(mix(self.now.0)).child(who.index() as u64);
         self.step_node(

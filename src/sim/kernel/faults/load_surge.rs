@@ -44,6 +44,8 @@ impl Kernel {
         }
     }
 
+    /// Tells a client the combined factor of its surges. Each adds its load above normal, so
+    /// factors of 3 and 4 give 1 + 2 + 3 = 6.
     fn update_surge_factor(
         &mut self,
         who: Address,
@@ -74,6 +76,7 @@ impl Kernel {
             senders.filter(|who| who.index() < self.client_hosts.len()).collect();
         let sender_count = senders.len() as u32;
         for (position, who) in (0..).zip(senders) {
+            // The first clients each send one more, to use up the remainder.
             let share = calls / sender_count + u32::from(position < calls % sender_count);
             let identity = surge_identity(fault, who);
             self.client_outbox.reset(self.now, identity);
@@ -86,5 +89,6 @@ impl Kernel {
 /// Returns the key that seeds the random values of a load surge's extra requests. Each combination
 /// of surge (`fault`) and client (`who`) has its own key.
 fn surge_identity(fault: FaultId, who: Address) -> Identity {
+    // The high 32 bits set these keys apart from those that are derived from a bare fault ID.
     Identity(mix(2 << 32 | u64::from(fault.0))).child(who.index() as u64)
 }

@@ -134,14 +134,15 @@ impl Kernel {
     ) {
         let node = &mut self.nodes[me.index()];
         if node.incarnation != incarnation {
-            return; // Already rolled back.
+            // The node has restarted since that crash, for example after a rollback.
+            return;
         }
-        let Some(place) =
+        let Some(position) =
             node.faults.process_faults.iter().position(|active| active.fault == fault)
         else {
             return;
         };
-        let active = node.faults.process_faults.remove(place);
+        let active = node.faults.process_faults.remove(position);
         self.count_event(fault.into());
         self.update_process_state(me, active.applied, sink);
     }
@@ -220,12 +221,15 @@ impl Kernel {
         injected: EventId,
         sink: &mut TraceSink,
     ) {
+        // Skip the check if this injection of the fault has been healed in the meantime.
         if self.faults.get(&fault).map(|fault| fault.record) == Some(injected) {
             self.count_event(fault.into());
             self.roll_back_if_unhealthy(fault, sink);
         }
     }
 
+    /// Returns whether a node is stopped, or has restarted, lost most messages or failed most
+    /// requests since it was changed.
     fn is_unhealthy(&self, changed: &ChangedNode) -> bool {
         let node = &self.nodes[changed.address.index()];
         if node.process_state != ProcessState::Up || node.incarnation != changed.incarnation {

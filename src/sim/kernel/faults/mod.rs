@@ -1,5 +1,17 @@
 //! Handles external inputs: injects faults, applies their primitives, heals them and changes on/off
 //! settings.
+//!
+//! A fault's `Plan` lists *primitives*: single changes, such as cutting a link or crashing a node.
+//! A fault goes through these steps:
+//!
+//! 1. `inject` registers it. The trace record of this step is passed around as `injected`.
+//! 2. `begin_fault` schedules its primitives, at once or when its trigger event occurs.
+//! 3. `apply_primitive` resolves a primitive's targets, such as "the leader", and activates it.
+//!    The trace record of this step is passed around as `applied`.
+//! 4. `heal` undoes all of its primitives.
+//!
+//! A plan can set two durations, after either of which the fault heals by itself. One counts from
+//! step 1. The other counts from step 3, so it excludes any wait for a trigger or a leader.
 
 pub(crate) mod active_on_node;
 pub(crate) mod byzantine;
@@ -19,8 +31,8 @@ use stale_or_wrong_reads::GrayReadState;
 use super::schedule::pending_event::PendingEvent;
 use super::service_nodes::Degradations;
 use super::{AwaitingLeader, InjectedFault, Kernel};
+use crate::sim::Span;
 use crate::sim::address::Address;
-use crate::sim::collections::Sort;
 use crate::sim::injection::fault_primitive::{
     FaultId, FaultPrimitive, Lie, NodeSelector, Of, Plan, StartCondition,
 };
@@ -31,28 +43,28 @@ use crate::sim::model::node_runtime_state::{HeldMessage, ProcessState};
 use crate::sim::model::work_queue::Worker;
 use crate::sim::protocol::WriteId;
 use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
-use crate::sim::{CrashDurability, Span};
 
 impl Kernel {
     pub(super) fn inject(&mut self, fault: FaultId, plan: &Plan, sink: &mut TraceSink) {
         let injected = self.emit(sink, None, Causes::new, EventKind::Injected(fault));
         let state = InjectedFault {
             record: injected,
-            duration: plan.holds_for,
-            follow_ups: plan.then.clone(),
-            bake_time: plan.guard,
+            duration: plan.duration_from_first_primitive(),
+            follow_ups: plan.follow_ups().to_vec(),
+            bake_time: plan.bake_time(),
             changed: Vec::new(),
         };
         self.faults.insert(fault, state);
 
+        // A plan with a trigger starts only when that event, such as an election, occurs.
         if let Some(remaining) = plan.after {
             let plan = plan.clone();
             self.awaiting_trigger.push(AwaitingTrigger { fault, injected, remaining, plan });
         } else {
             self.begin_fault(fault, injected, plan, sink);
         }
-        if let Some(delay) = plan.heal_after {
-            self.queue.push(self.now + delay, PendingEvent::Heal { fault });
+        if let Some(duration) = plan.duration_from_injection() {
+            self.queue.push(self.now + duration, PendingEvent::Heal { fault });
         }
     }
 
@@ -82,7 +94,9 @@ impl Kernel {
                 }
             }
         }
-        if let Some(bake_time) = plan.guard {
+        // A staged rollout checks the changed nodes before each further change. Schedule one more
+        // check, for after the last change.
+        if let Some(bake_time) = plan.bake_time() {
             let delays = plan.steps.iter().filter_map(|(condition, _)| match condition {
                 StartCondition::After(span) => Some(*span),
                 StartCondition::OnLeader => None,
@@ -103,6 +117,7 @@ impl Kernel {
         if self.faults.get(&fault).map(|fault| fault.record) != Some(injected) {
             return; // Healed before it took effect.
         }
+        // A staged rollout stops here if an earlier change has made a node unhealthy.
         if self.roll_back_if_unhealthy(fault, sink) {
             return;
         }
@@ -113,24 +128,46 @@ impl Kernel {
         };
         let primitive = Arc::new(primitive);
         let because = || Causes::from_slice(&[CausalParent::Of(injected)]);
-        let what = EventKind::Pulled { fault, lever: primitive.clone() };
+        let what = EventKind::primitive_applied(fault, primitive.clone());
         let applied = self.emit(sink, None, because, what);
         self.activate(fault, applied, &primitive, sink);
         self.record_baseline(fault, &primitive, applied);
+        self.start_duration(fault, applied, &primitive, sink);
+        self.schedule_follow_ups(fault, injected, &primitive);
+    }
 
-        // The fault's duration and its later stages count from its first primitive.
+    /// Schedules the fault's healing, if it has a duration that counts from its first primitive.
+    /// The first call takes the duration, so calls for later primitives do nothing.
+    fn start_duration(
+        &mut self,
+        fault: FaultId,
+        applied: EventId,
+        primitive: &FaultPrimitive,
+        sink: &mut TraceSink,
+    ) {
         let Some(state) = self.faults.get_mut(&fault) else { return };
-        let duration = state.duration.take();
+        let Some(duration) = state.duration.take() else { return };
+        // A disk fault normally takes effect at the next crash. A wipe that lasts no time is meant
+        // for a node that has crashed already, so apply it now.
+        if duration == Span::ZERO && primitive.is_disk_wipe() {
+            let (targets, _) = primitive.groups();
+            self.wipe_crashed_nodes(targets.members(), applied, sink);
+        }
+        self.queue.push(self.now + duration, PendingEvent::Heal { fault });
+    }
+
+    /// Schedules the fault's later stages, whose delays count from its first primitive. The first
+    /// call takes them all, so calls for later primitives do nothing.
+    fn schedule_follow_ups(
+        &mut self,
+        fault: FaultId,
+        injected: EventId,
+        primitive: &FaultPrimitive,
+    ) {
+        let Some(state) = self.faults.get_mut(&fault) else { return };
         let follow_ups = std::mem::take(&mut state.follow_ups);
-        // A wipe without downtime is meant for a node that has crashed already.
-        if duration == Some(Span::ZERO)
-            && let FaultPrimitive::Disk { node, mood: CrashDurability::Wiped } = &*primitive
-        {
-            self.wipe_crashed_nodes(node.members(), applied, sink);
-        }
-        if let Some(duration) = duration {
-            self.queue.push(self.now + duration, PendingEvent::Heal { fault });
-        }
+        // Later stages reuse the first targets, so that a worsening fault stays on the same nodes
+        // even if the leader changes.
         for (delay, mut follow_up) in follow_ups {
             let (first_targets, _) = primitive.groups();
             let (targets, _) = follow_up.groups_mut();
@@ -141,6 +178,7 @@ impl Kernel {
         }
     }
 
+    /// Crashes the targets that are already down once more, so that their disks lose their data.
     fn wipe_crashed_nodes(&mut self, targets: &[Address], applied: EventId, sink: &mut TraceSink) {
         for who in targets.iter().filter(|who| who.is_node()) {
             if let Some(node) = self.nodes.get(who.index())
@@ -151,6 +189,7 @@ impl Kernel {
         }
     }
 
+    /// Puts a primitive into effect. Its targets must already be resolved to addresses.
     fn activate(
         &mut self,
         fault: FaultId,
@@ -158,18 +197,20 @@ impl Kernel {
         primitive: &FaultPrimitive,
         sink: &mut TraceSink,
     ) {
+        use FaultPrimitive::{Early as ReplyBeforeFsync, Turn as OverrideSwitch};
+
         let now = self.now;
         match primitive {
             FaultPrimitive::Link { from, to, fate } => {
                 let overlay = Overlay { fault, pulled: applied, fate: fate.clone() };
                 self.link_faults.hold(from.members(), to.members(), overlay);
             }
-            FaultPrimitive::Power { node, to } => {
+            FaultPrimitive::Power { node, to: process_state } => {
                 let instances = node.members().iter().flat_map(|who| self.instances_of(*who));
                 for who in instances.collect::<Vec<_>>() {
                     self.apply_process_fault(
                         who,
-                        ActiveProcessFault { fault, applied, state: *to },
+                        ActiveProcessFault { fault, applied, state: *process_state },
                         sink,
                     );
                 }
@@ -200,8 +241,8 @@ impl Kernel {
             | FaultPrimitive::Reject { node, .. }
             | FaultPrimitive::Content { node, .. }
             | FaultPrimitive::Setting { node, .. }
-            | FaultPrimitive::Turn { node, .. }
-            | FaultPrimitive::Early { node } => {
+            | OverrideSwitch { node, .. }
+            | ReplyBeforeFsync { node } => {
                 let instances = node.members().iter().flat_map(|who| self.instances_of(*who));
                 for who in instances.filter(|who| who.is_node()).collect::<Vec<_>>() {
                     if let Some(node) = self.nodes.get_mut(who.index()) {
@@ -214,6 +255,7 @@ impl Kernel {
         self.refresh_impaired();
     }
 
+    /// Rebuilds the cached list of stopped or degraded nodes.
     pub(crate) fn refresh_impaired(&mut self) {
         let is_impaired = |node: &Address| self.nodes[node.index()].impaired_since.is_some();
         self.impaired_nodes = self.node_addresses().filter(is_impaired).collect();
@@ -257,8 +299,10 @@ impl Kernel {
         // above may restart the node, which must boot from the disk as the fault left it.
         let node = &mut self.nodes[who.index()];
         node.faults.durability_faults.retain(|active| active.fault != fault);
+        let default_durability = self.disk.mood;
         node.durability =
-            node.faults.worst_durability().map_or(self.disk.mood, |active| active.durability);
+            node.faults.worst_durability().map_or(default_durability, |active| active.durability);
+        // No fault impairs the node any more, but a service may still be degraded by itself.
         if node.process_state == ProcessState::Up && node.faults.has_no_slowdown() {
             node.impaired_since = node.degradations.oldest();
         }
@@ -266,6 +310,8 @@ impl Kernel {
         self.apply_switch_overrides(who);
     }
 
+    /// Sets the process state that one fault imposes on a node, replacing any that it imposed
+    /// before.
     pub(super) fn apply_process_fault(
         &mut self,
         who: Address,
@@ -324,14 +370,18 @@ impl Kernel {
     fn reboot(&mut self, who: Address, restarted: EventId, sink: &mut TraceSink) {
         let can_boot = self.check_disk_at_boot(who, sink);
         if !can_boot {
+            // The failed check has added a process fault, which takes the node down.
             return self.update_process_state(who, restarted, sink);
         }
         let node = &mut self.nodes[who.index()];
+        // `crash` raised the incarnation too. Raising it again invalidates events scheduled while
+        // the node was down, such as an automatic restart that is no longer needed.
         node.incarnation += 1;
         let damaged_by = node.lost_writes.take().or(node.state_corrupted_by);
         let mut causes = Causes::from_slice(&[CausalParent::Of(restarted)]);
         causes.extend(damaged_by.map(CausalParent::Of));
         self.start_node(who, causes, sink);
+        // Some faults wait for a restart before they begin.
         self.count_trigger(TriggerEvent::Returns);
     }
 
@@ -346,6 +396,7 @@ impl Kernel {
         }
         node.missed_messages.clear();
         node.degradations = Degradations::default();
+        // Invalidate the crashed process's pending events, such as the completion of an fsync.
         node.incarnation += 1;
         let unsent = std::mem::take(&mut node.held_messages);
         let inbox = std::mem::take(&mut node.inbox);
@@ -391,7 +442,7 @@ impl Kernel {
         if timers_first {
             let is_message =
                 |pending: &PendingEvent| !matches!(pending, PendingEvent::Timer { .. });
-            inbox.make_contiguous().order_by_key(is_message);
+            inbox.make_contiguous().sort_by_key(is_message);
         }
         for pending in inbox {
             if let PendingEvent::Timer { timer, .. } = pending {
@@ -407,8 +458,9 @@ impl Kernel {
         self.resume_workers(who);
     }
 
+    /// Changes an on/off setting, and traces the change if the setting exists.
     pub(crate) fn set_switch(&mut self, switch: &'static str, on: bool, sink: &mut TraceSink) {
-        // Several parts may have a switch of one name, so each is asked.
+        // The protocol, the kernel and the clients may share a setting's name, so pass it to all.
         let mut exists = self.program.set(switch, on);
         exists |= self.set_safeguard(switch, on);
         exists |= self.queueing.set(switch, on);
@@ -417,6 +469,7 @@ impl Kernel {
             self.program.set_rule(switch, on);
             exists = true;
         }
+        // A node with overridden settings has its own copy of all of them, which must be rebuilt.
         for instance in self.instance_addresses() {
             self.apply_switch_overrides(instance);
         }
@@ -449,6 +502,7 @@ impl Kernel {
             NodeSelector::OtherHalf => {
                 let others: Vec<Address> =
                     self.node_addresses().filter(|who| !byzantine_nodes.contains(who)).collect();
+                // Take the higher-numbered half, rounded down: 2 of 5 nodes.
                 Some(NodeSelector::Only(others[others.len() - others.len() / 2..].to_vec()))
             }
             other => self.resolve_selector(other).map(NodeSelector::Only),
@@ -462,9 +516,11 @@ impl Kernel {
         })
     }
 
+    /// Returns the addresses that a selector means now, or `None` if it must wait for a leader.
     fn resolve_selector(&self, target: &NodeSelector) -> Option<Vec<Address>> {
         let nodes = self.node_addresses();
         Some(match target {
+            // This has a meaning only relative to Byzantine nodes. See `resolve_byzantine`.
             NodeSelector::OtherHalf => Vec::new(),
             NodeSelector::Only(these) => these.clone(),
             NodeSelector::Leader => vec![self.leader()?],
@@ -472,6 +528,8 @@ impl Kernel {
                 let leader = self.leader()?;
                 nodes.filter(|who| *who != leader).collect()
             }
+            // The bridge is the lowest-numbered node other than the leader. It stays connected to
+            // both sides of a partition, so it is skipped.
             NodeSelector::BeyondBridge => {
                 let leader = self.leader()?;
                 nodes.filter(|who| *who != leader).skip(1).collect()
@@ -491,6 +549,8 @@ impl Kernel {
         })
     }
 
+    /// Returns the nodes in a failure domain, such as a zone, which `of` identifies by its name or
+    /// by a member.
     fn resolve_domain(&self, domain: Domain, of: &Of) -> Option<Vec<Address>> {
         let nodes = self.node_count as u16;
         Some(match of {

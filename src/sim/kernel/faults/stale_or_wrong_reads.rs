@@ -37,6 +37,8 @@ pub(crate) struct GrayReadState {
 /// Returns whether a fault that affects the fraction `keys` of all keys affects `key`. The affected
 /// keys are evenly spaced: 1, 3, 5 and so on for a fraction of one half.
 pub fn strikes(keys: Rate, key: u64) -> bool {
+    // `affected_up_to(k)` is how many of the keys 1 to k are affected: k times the fraction,
+    // rounded up. A key is affected if that count rises at it.
     let all = u64::from(Rate::ALWAYS.as_ppm());
     let affected_up_to = |key: u64| (key * u64::from(keys.as_ppm())).div_ceil(all);
     keys == Rate::ALWAYS
@@ -44,6 +46,8 @@ pub fn strikes(keys: Rate, key: u64) -> bool {
 }
 
 impl ActiveContentFault {
+    /// Returns the value with which to answer `call`. It is unchanged unless `track_read` has
+    /// recorded the call as a read of an affected key.
     fn alter_read(&mut self, call: CallId, value: Option<u64>) -> Option<u64> {
         let Some(key) = self.cache.outstanding_reads.remove(&call) else { return value };
         match self.content {

@@ -4,6 +4,8 @@
 //! Values with protocol-specific types (states, disks, messages, timers) stay in `protocol_host`,
 //! and the kernel refers to them by handle. The kernel is therefore compiled once instead of once
 //! per protocol.
+//!
+//! An *equivocating* node is a Byzantine node that runs two protocol instances under one address.
 
 pub(crate) mod protocol_host;
 mod release_payload_handles;
@@ -38,10 +40,18 @@ pub(crate) struct TimerKey(pub u32);
 /// that handle.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum HostEvent {
-    Deliver { from: Address, handle: MessageHandle },
+    Deliver {
+        from: Address,
+        handle: MessageHandle,
+    },
     Timeout(TimerKey),
-    Request { call: CallId, op: Op },
+    Request {
+        call: CallId,
+        op: Op,
+    },
+    /// The disk has acknowledged the writes up to this one.
     Saved(WriteId),
+    /// A service's process is being killed.
     Exit(Exit),
 }
 
@@ -65,7 +75,9 @@ pub(crate) enum HostEffect {
         max_delay: Span,
     },
     Disarm(TimerKey),
+    /// A protocol event for the trace, such as a change of role.
     Note(ProtocolEvent),
+    /// An event for the trace about a call between services.
     Trace(CallEvent),
 }
 
@@ -77,11 +89,14 @@ pub(crate) struct StepContext {
     pub instance: usize,
     /// The node's public address, which both instances of an equivocating node share.
     pub address: Address,
+    /// The node's wall clock, which faults can make jump or drift.
     pub clock: Instant,
     pub monotonic: Instant,
+    /// The simulation's time, which no fault affects.
     pub true_time: Instant,
     pub incarnation: u32,
     pub identity: Identity,
+    /// Whether a fault has given this service a software bug.
     pub has_bug: bool,
 }
 
@@ -90,7 +105,9 @@ pub(crate) struct StepContext {
 pub(crate) struct StepResult {
     /// A summary of the node's new state, mixed into the hash that identifies the run.
     pub state_summary: [u64; 2],
+    /// Whether the handler read the clock, so that a clock fault may have influenced it.
     pub read_clock: bool,
+    /// Whether the handler reached the code that an injected bug affects.
     pub hit_bug: bool,
 }
 
@@ -116,9 +133,9 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
         event: &HostEvent,
         effects: &mut Vec<HostEffect>,
     ) -> StepResult;
-    /// Appends a clone of the node at index `like`, with all its writes synced, to serve as the
+    /// Appends a clone of the node at index `original`, with all its writes synced, to serve as the
     /// second instance of an equivocating node.
-    fn clone_instance(&mut self, like: usize);
+    fn clone_instance(&mut self, original: usize);
     /// Flips a bit in a node's volatile state. Returns `false` if there was nothing to flip.
     fn flip_state(&mut self, instance: usize, bit: u64) -> bool;
 
@@ -165,14 +182,17 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     fn armed(&mut self, instance: usize, timer: TimerKey) -> Option<&mut ArmedTimer>;
     /// Disarms a timer, and returns its state and kind if it was armed.
     fn disarm(&mut self, instance: usize, timer: TimerKey) -> Option<(ArmedTimer, TimerKind)>;
+    /// Returns a timer's name, and whether it is a timeout.
     fn timer_kind(&self, timer: TimerKey) -> TimerKind;
 
-    /// Turns one of the protocol's rules on or off.
+    /// Turns a named rule of the protocol on or off, such as `adopt_highest` in Paxos. Turning one
+    /// off shows why the protocol needs it.
     fn set_rule(&mut self, rule: &'static str, on: bool);
 
+    /// Returns whether a rule is on.
     fn follows(&self, rule: &str) -> bool;
 
-    /// Returns what the handler of the latest step said that it did.
+    /// Returns the latest handler's own account of what it did with its message, for display.
     fn reaction(&self) -> Option<crate::sim::Reaction>;
 
     /// Disarms all timers of a node.

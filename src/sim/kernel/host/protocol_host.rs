@@ -1,6 +1,9 @@
 //! `ProtocolHost`, which stores all parts of a world that have protocol-specific types.
 //!
 //! This code is compiled once per protocol, so simulation logic belongs in the kernel instead.
+//!
+//! Most methods look up a handle in the outbox, and forward to the protocol. `Program` documents
+//! them.
 
 use std::sync::Arc;
 
@@ -100,6 +103,8 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         let protocol = instance.overridden_protocol.as_deref().unwrap_or(&self.protocol);
         let booted = protocol.boot(at.address, instance.disk.stable(), &mut self.outbox);
         let crashed = std::mem::replace(&mut instance.state, booted);
+        // A write can survive a crash without having been acknowledged. Let the protocol trace the
+        // events that were waiting for such writes. Runs recorded with release 0.7.0 omit them.
         if let Some(write_id) = instance.disk.kept_up_to()
             && !self.outbox.has_rules_of_0_7()
         {
@@ -129,18 +134,21 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         protocol.step(&mut instance.state, event, &mut self.outbox);
         let NodeStatus { role, epoch, length, decided, .. } = self.protocol.glance(&instance.state);
         self.outbox.move_effects_to(effects);
+        // Pack the status into two words for the run's hash. Nothing unpacks them.
         let state_summary = [epoch << 8 | role as u64, length << 32 ^ decided];
         StepResult {
             state_summary,
             read_clock: self.outbox.has_read_clock(),
-            hit_bug: self.outbox.has_hit_bug(),
+            hit_bug: self.outbox.has_activated_bug(),
         }
     }
 
     fn depends_on_overrides(&self, at: &StepContext, host_event: &HostEvent) -> bool {
         let instance = &self.instances[at.instance];
         let Some(overridden) = instance.overridden_protocol.as_deref() else { return false };
-        // Handles the event on a copy. Of the effects, only messages are compared in full.
+        // Handle the event on a copy, once with and once without the overrides, and compare the
+        // effects and the status. A message is compared in full (`Ok`), and any other effect only
+        // by its variant (`Err`, which is not a failure here).
         let try_step = |protocol: &P| {
             let mut state = instance.state.clone();
             let mut outbox = self.outbox.fork();
@@ -239,11 +247,11 @@ impl<P: Protocol> Program for ProtocolHost<P> {
             timers.add(key.clone(), *armed);
             return true;
         };
-        let keeps_place = existing.reschedule(armed);
-        if keeps_place {
+        let reuses_queue_entry = existing.reschedule(armed);
+        if reuses_queue_entry {
             self.release_timer_key(timer);
         }
-        !keeps_place
+        !reuses_queue_entry
     }
 
     fn armed(&mut self, instance: usize, timer: TimerKey) -> Option<&mut ArmedTimer> {
@@ -320,6 +328,7 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     }
 
     fn is_request(&self, handle: MessageHandle) -> bool {
+        // Only a request has an error response.
         P::rejection(&self.outbox.messages[handle.0], Rejection::Error).is_some()
     }
 
@@ -349,6 +358,7 @@ impl<P: Protocol> Program for ProtocolHost<P> {
     }
 
     fn switches(&self) -> Vec<(&'static str, bool)> {
+        // `Protocol::switches` needs mutable access, so read the values from a clone.
         switch_values(self.protocol.clone().switches())
     }
 
@@ -374,7 +384,8 @@ fn switch_values(switches: Vec<(&'static str, &mut bool)>) -> Vec<(&'static str,
     switches.into_iter().map(|(name, on)| (name, *on)).collect()
 }
 
-/// Takes an event's message or timer out of the outbox. An exit is no event of the protocol.
+/// Converts a host event to the protocol's `Event`, taking its message or timer out of the outbox.
+/// Returns `Err` for a process exit, which goes to `Protocol::exit` instead of `Protocol::step`.
 #[inline]
 fn take_event<P: Protocol>(
     outbox: &mut Outbox<P>,

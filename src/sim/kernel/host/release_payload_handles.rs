@@ -1,5 +1,9 @@
 //! Ownership of message and timer handles. Each handle has a single owner and is released when that
 //! owner is discarded.
+//!
+//! The protocol host (`self.program`) stores the protocol's messages and timers, and the kernel
+//! holds only handles to them. Handles are plain indexes with no `Drop`, so the kernel must release
+//! or copy them explicitly.
 
 use super::HostEffect;
 use crate::sim::kernel::Kernel;

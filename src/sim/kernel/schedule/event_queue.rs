@@ -3,6 +3,9 @@
 //! A single heap would sift every message past many timers that expire much later. Instead, a
 //! timing wheel with short ticks serves messages, and one with long ticks serves timers. Each wheel
 //! holds one entry per tick, and a heap takes the overflow.
+//!
+//! A timing wheel is a circular array with one bucket per tick of time. An entry goes to the first
+//! of `near`, `far` and `overflow` that has room for it, and `pop` takes the earliest of all three.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -22,7 +25,7 @@ const SEQUENCE_BITS: u32 = 40;
 /// Maximum number of pending events, many times what 1,000 nodes need.
 const PENDING_MAX: u32 = 1 << SLOT_BITS;
 
-/// Number of ticks (time slots) in a timing wheel.
+/// Number of ticks in a timing wheel: 1,024, or one per bit in the 16 words of `Wheel::occupied`.
 const TICKS: usize = 64 * u16::BITS as usize;
 
 /// A priority queue of events. The events live in a slab, so only 16-byte entries are sorted.
@@ -121,7 +124,8 @@ impl<T> Queue<T> {
     }
 }
 
-/// A timing wheel for the next `TICKS` ticks, with at most one entry per tick.
+/// A timing wheel for the next `TICKS` ticks of `TICK_US` microseconds, with at most one entry per
+/// tick.
 #[derive(Clone, Debug)]
 struct Wheel<const TICK_US: u64> {
     /// The timing wheel's current tick. No entry is due earlier.
@@ -154,8 +158,9 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
     #[inline]
     fn try_insert(&mut self, entry: Entry) -> bool {
         let bucket = Self::bucket_of(entry);
-        if Self::tick_of(entry).wrapping_sub(self.tick) >= TICKS as u64 || self.is_occupied(bucket)
-        {
+        // A tick in the past wraps around to a huge number, so it is out of range too.
+        let ticks_ahead = Self::tick_of(entry).wrapping_sub(self.tick);
+        if ticks_ahead >= TICKS as u64 || self.is_occupied(bucket) {
             return false;
         }
         self.entries[bucket] = entry;
@@ -172,15 +177,20 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
         let bucket = Self::bucket_of(first);
         let word = bucket / 64;
         let bit = bucket % 64;
+
+        // Free the bucket. If its word is now zero, also clear the word's bit, without a branch.
         self.occupied[word] &= !(1 << bit);
         self.nonzero_words &= !(u16::from(self.occupied[word] == 0) << word);
+
         // Find the next earliest entry by scanning the `occupied` bitmap. Take the next set bit in
         // the current 64-bit word if there is one, and otherwise the first set bit in the next
         // nonzero word.
         let later_bits = self.occupied[word] >> bit << bit;
+        // Rotate the following word's bit to position 0, so that the count wraps around the wheel.
         let empty_words =
             self.nonzero_words.rotate_right(word as u32 + 1).trailing_zeros() as usize;
         let next_word = (word + 1 + empty_words) % self.occupied.len();
+        // This is an `if` that hints to the compiler to avoid a branch.
         let (word, bits) = std::hint::select_unpredictable(
             later_bits != 0,
             (word, later_bits),
@@ -234,7 +244,9 @@ mod tests {
                 // so that the second overflows from the queue's `near` wheel into its `far` wheel.
                 let instants = [0, 0, 500 * tick, last * tick].map(Instant);
                 let mut queue = Queue::new();
-                instants.iter().for_each(|at| queue.push(*at, ()));
+                for at in &instants {
+                    queue.push(*at, ());
+                }
                 assert_eq!(instants.map(|_| queue.pop()), instants.map(|at| Some((at, ()))));
             }
         }
