@@ -1,7 +1,17 @@
-//! What the rest of the program may know about a protocol.
+//! What the UI and the analysis of a run may know about a protocol.
 //!
-//! Each protocol declares its [`Facts`] and its [`Quorum`] in the `facts.rs` of its folder, so that
-//! no other code has to guess them from message names or display words.
+//! That code works for every protocol, yet must answer questions such as "is this message a vote?"
+//! or "how many nodes may fail?". So each protocol fills in [`Facts`], a table of constants and
+//! callbacks, in the `facts.rs` of its folder. It sets the fields that apply to it, and takes the
+//! rest from [`Facts::NEUTRAL`]. Its [`Quorum`] depends on its settings, and comes from a function
+//! in the same file.
+//!
+//! - A `Record` is one event in a run's trace, and a `MessageSummary` is a message as the trace has
+//!   it: its kind and up to four numbers.
+//! - A `Moment` gives read access to the nodes' state at one point of a run.
+//! - A *topic* is the request, election or other activity that an event belongs to.
+//! - A *switch* is an on/off setting that can change during a run.
+//! - In *manual mode*, the user chooses which message or timer comes next.
 
 use super::common::diagram::{Diagram, Moment, Storage};
 use super::common::topic::Topic;
@@ -16,6 +26,14 @@ use crate::sim::names::ReadContents;
 use crate::sim::{
     Address, ClientTimer, EventKind, MessageKind, MessageSummary, ProtocolEvent, Record, Role,
 };
+
+/// What a protocol calls its two regular activities.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TopicWords {
+    pub election: &'static str,
+    /// The regular signs that a node is alive.
+    pub heartbeats: &'static str,
+}
 
 /// The facts about a protocol that do not depend on its settings.
 #[derive(Debug)]
@@ -43,27 +61,31 @@ pub(crate) struct Facts {
     pub is_granted_vote: fn(&MessageSummary) -> bool,
     /// Returns the proposal in a message. Raft has none: its `Appended` events give the values.
     pub proposal: fn(&MessageSummary) -> Option<Proposal>,
-    /// Returns how a record shows that a node noticed a fault. Events that are routine in a healthy
-    /// run do not count. The node may itself be faulty, and may blame a correct node.
+    /// Returns the `Notice` in a record, if the record shows that a node noticed a fault, as a
+    /// suspicion does. Events that are routine in a healthy run do not count. The node may itself
+    /// be faulty, and may blame a correct node.
     pub notices: fn(&Record) -> Option<Notice>,
     /// Shows the protocol's own state. Without this, the nodes' logs are shown.
     pub diagram: fn(&Moment<'_>) -> Option<Diagram>,
-    /// Shows all that each node believes and counts, for manual mode. The default is `diagram`.
-    pub own_state: fn(&Moment<'_>) -> Option<Diagram>,
-    /// Returns what a record is about, if it says so itself. Any other has the topic of its cause.
+    /// Shows each node's local state in more detail, for manual mode. The default is `diagram`.
+    pub detailed_diagram: fn(&Moment<'_>) -> Option<Diagram>,
+    /// Returns the topic that a record names. If it returns `None`, the record inherits the topic
+    /// of the event that caused it.
     pub topic: fn(&Record) -> Option<Topic>,
-    /// The timeouts that are worth watching, each with what its node waits for.
+    /// The timeouts that the UI shows, as (timer name, what the node waits for).
     pub(super) waits: &'static [(&'static str, &'static str)],
-    /// What the protocol calls an election, and the regular signs that a node is alive.
-    pub topic_words: [&'static str; 2],
-    /// Lists the values, requests or blocks in one of the protocol's messages.
+    pub topic_words: TopicWords,
+    /// Lists the values, requests or blocks in one of the protocol's messages, so that the UI can
+    /// name them. The message is passed as `&dyn Any`.
     pub contents: ReadContents,
+    /// Returns what a node has in its log and on its disk.
     pub storage: fn(&Moment<'_>, u16) -> Option<Storage>,
     /// Returns the round that a node is in, with its name, if `NodeStatus::epoch` is something else.
     pub epoch: fn(&Moment<'_>, u16) -> Option<(&'static str, u64)>,
-    /// The fields that decide the fate of a message that has them. Its arrow shows them.
+    /// The message fields that determine how the receiver reacts, such as `term`. The UI shows them
+    /// on the message's arrow.
     pub(super) deciding_fields: &'static [&'static str],
-    /// The switches that each turn off one of the protocol's rules.
+    /// The switches that each turn off one of the protocol's rules, to show what breaks without it.
     pub rules: &'static [&'static str],
     /// The names of all timers, or none if they are unknown.
     pub timer_names: &'static [&'static str],
@@ -120,10 +142,10 @@ impl Facts {
         proposal: |_| None,
         notices: Notice::common,
         diagram: |_| None,
-        own_state: |_| None,
+        detailed_diagram: |_| None,
         topic: |_| None,
         waits: &[],
-        topic_words: ["an election", "the heartbeats"],
+        topic_words: TopicWords { election: "an election", heartbeats: "the heartbeats" },
         contents: |_| None,
         storage: |_, _| None,
         epoch: |_, _| None,
@@ -136,7 +158,7 @@ impl Facts {
         message: |_, _| MessageFacts::default(),
     };
 
-    /// Returns what a node waits for while a timer runs, if that is worth watching.
+    /// Returns what a node waits for while a timer runs, if the UI shows that timer.
     pub(crate) fn awaited(&self, name: &str) -> Option<&'static str> {
         self.waits.iter().find(|(timer, _)| *timer == name).map(|(_, awaited)| *awaited)
     }
@@ -185,24 +207,27 @@ pub(crate) enum TimerPurpose {
 impl TimerPurpose {
     /// Returns the purpose of a timer of a client or of any built-in protocol.
     pub(crate) fn of(name: &str) -> Option<TimerPurpose> {
-        const OF_CLIENTS: [(&str, TimerPurpose); 4] = [
+        const CLIENT_TIMERS: [(&str, TimerPurpose); 4] = [
             (ClientTimer::Next.name(), TimerPurpose::Arrival),
             (ClientTimer::Extra.name(), TimerPurpose::Arrival),
             (ClientTimer::Patience { serial: 0 }.name(), TimerPurpose::Attempt),
             (ClientTimer::Retry { serial: 0 }.name(), TimerPurpose::Retry),
         ];
-        let mut timers = OF_CLIENTS.iter().chain(ALL.iter().flat_map(|(_, facts)| facts.timers));
+        let protocol_timers = ALL.iter().flat_map(|(_, facts)| facts.timers);
+        let mut timers = CLIENT_TIMERS.iter().chain(protocol_timers);
         timers.find(|(timer, _)| *timer == name).map(|(_, purpose)| *purpose)
     }
 
     /// Returns whether a timer ends a wait for another node, unlike one that only sets a pace.
     pub(crate) fn is_timeout(name: &str) -> bool {
-        use TimerPurpose as T;
-        const WITHOUT_PURPOSE: [&str; 3] = ["patience", "silence", "pre-commit timeout"];
+        use TimerPurpose::{Arrival, Heartbeat, Lease, ProbePeriod, Retry};
+        /// Timeouts that have no `TimerPurpose`: the quorum store's wait for replies, a wait for a
+        /// heartbeat, and three-phase commit's wait for acks.
+        const OTHER_TIMEOUTS: [&str; 3] = ["patience", "silence", "pre-commit timeout"];
         match TimerPurpose::of(name) {
-            Some(T::Heartbeat | T::ProbePeriod | T::Retry | T::Lease | T::Arrival) => false,
+            Some(Heartbeat | ProbePeriod | Retry | Lease | Arrival) => false,
             Some(_) => true,
-            None => WITHOUT_PURPOSE.contains(&name),
+            None => OTHER_TIMEOUTS.contains(&name),
         }
     }
 }
@@ -243,9 +268,10 @@ pub(crate) struct Proposal {
 /// A node's observation that something is wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Notice {
-    pub by: Address,
+    /// The node that made the observation.
+    pub observer: Address,
     /// The node that is blamed, if the record names one.
-    pub of: Option<Address>,
+    pub blamed: Option<Address>,
     pub sign: Sign,
 }
 
@@ -276,25 +302,26 @@ pub(crate) enum Sign {
 }
 
 impl Notice {
-    /// Creates a notice by the node at which `record` occurred.
-    pub(super) fn at(record: &Record, of: Option<Address>, sign: Sign) -> Option<Notice> {
-        let by = record.who.filter(|who| who.is_node())?;
-        Some(Notice { by, of: of.filter(|of| *of != by), sign })
+    /// Creates a notice by the node at which `record` occurred, or returns `None` if it did not
+    /// occur at a node. A node that would blame itself blames none.
+    pub(super) fn at(record: &Record, blamed: Option<Address>, sign: Sign) -> Option<Notice> {
+        let observer = record.who.filter(|address| address.is_node())?;
+        Some(Notice { observer, blamed: blamed.filter(|node| *node != observer), sign })
     }
 
     /// Recognises the events that mean the same in every protocol.
     pub(super) fn common(record: &Record) -> Option<Notice> {
         let EventKind::Noted(event) = &record.what else { return None };
-        let (of, sign) = match *event {
-            ProtocolEvent::Suspects(of) => (of, Sign::Suspects),
-            ProtocolEvent::Buries(of) => (of, Sign::DeclaresDead),
+        let (blamed, sign) = match *event {
+            ProtocolEvent::Suspects(node) => (node, Sign::Suspects),
+            ProtocolEvent::Buries(node) => (node, Sign::DeclaresDead),
             ProtocolEvent::Accuses { culprit, .. } => (culprit, Sign::HoldsEvidence),
             ProtocolEvent::Contained { by: CHECKSUM | SCRUB, from } => {
                 (from, Sign::DetectsCorruption)
             }
             _ => return None,
         };
-        Notice::at(record, Some(of), sign)
+        Notice::at(record, Some(blamed), sign)
     }
 }
 
@@ -389,13 +416,13 @@ impl ProtocolSpec {
 pub(crate) type Switches = [(&'static str, bool)];
 
 /// Returns the value of a switch, or `configured` if it is not listed.
-pub(super) fn switch(switches: &Switches, name: &str, configured: bool) -> bool {
+pub(super) fn switch_value(switches: &Switches, name: &str, configured: bool) -> bool {
     switches.iter().find(|(switch, _)| *switch == name).map_or(configured, |(_, on)| *on)
 }
 
 /// Returns whether a message is of the given kind. Kinds are compared by address, because those of
 /// different protocols can be equal in every field.
-pub(super) fn is(message: &MessageSummary, kind: &'static MessageKind) -> bool {
+pub(super) fn has_kind(message: &MessageSummary, kind: &'static MessageKind) -> bool {
     std::ptr::eq(message.kind, kind)
 }
 

@@ -1,9 +1,15 @@
-//! What a message means: its label, its purpose and the quorum that it counts towards.
+//! What a message means to the UI and to the analysis of a run: its label, its purpose and the
+//! quorum that it counts towards.
 //!
-//! Several protocols have a `Prepare` or an `Ack`, so a message is described only by the protocol
-//! whose `Entry` lists that very `MessageKind`. Any other message gets neutral facts.
+//! The trace has only a `MessageSummary` of each message: its kind and up to four numbers.
+//! [`MessageFacts::of`] finds the protocol that the kind belongs to, and lets that protocol
+//! interpret the numbers. For example, a Paxos `Accept` requests replies from a quorum, carries a
+//! value, and belongs to a ballot.
+//!
+//! Several protocols have a `Prepare` or an `Ack`, so kinds are matched by identity, not by name. A
+//! message that no built-in protocol lists gets the default facts.
 
-use super::facts::{self, is};
+use super::facts::{self, has_kind};
 use crate::sim::{Address, MessageSummary};
 
 /// The full and the abbreviated name of a message.
@@ -16,7 +22,8 @@ pub(crate) struct MessageFacts {
     pub label: Option<Label>,
     /// Whether the label says all that matters, as `vote granted` does.
     pub is_label_complete: bool,
-    /// The names of the fields that decide its fate, such as `term`. It need not have them all.
+    /// The names of the fields that determine how the receiver reacts, such as `term`. The message
+    /// need not have them all.
     pub deciding_fields: &'static [&'static str],
     /// What else its receiver learns from it, such as why it refuses a request.
     pub remark: Option<&'static str>,
@@ -95,11 +102,13 @@ pub(crate) enum Payload {
     },
     /// The value of a protocol that has only one register.
     Value(u64),
-    /// The write that caused the message. The summary has no room for it.
+    /// The message passes on the same write as the event that caused it to be sent. Its summary has
+    /// no room for the key and the value.
     Cause,
 }
 
-/// A statement about one instance of consensus. A correct node makes the same one to every peer.
+/// What a message states about one instance of consensus, such as "the value in ballot 3 is 7". A
+/// correct node makes the same claim to every peer, so two different claims show equivocation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Claim {
     /// How many of the message's first fields identify the instance.
@@ -117,9 +126,14 @@ impl Claim {
 impl MessageFacts {
     /// Returns the facts about a message. `cause` is the message that it responds to, if any.
     pub(crate) fn of(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageFacts {
-        let mut protocols = facts::ALL.iter();
-        let owner = protocols.find(|(entry, _)| entry.messages.iter().any(|it| is(message, it)));
-        let Some((entry, facts)) = owner else { return MessageFacts::default() };
+        let Some((entry, facts)) = facts::ALL
+            .iter()
+            .find(|(entry, _)| entry.messages.iter().any(|kind| has_kind(message, kind)))
+        else {
+            return MessageFacts::default();
+        };
+
+        // Each protocol has its own word for the epoch, such as `term`, and names the field so.
         let has_epoch = message.kind.fields.first() == Some(&entry.words.epoch);
         MessageFacts {
             label: (facts.label)(message, cause),

@@ -8,7 +8,8 @@
 //! Each protocol declares its `Facts`, such as its quorum, and can describe its state as plain data
 //! in `diagram.rs`. A service graph is an ordinary protocol, `mesh`.
 //!
-//! `ProtocolSpec` is released and cannot grow. CONTRIBUTING.md says how to add a custom protocol.
+//! `ProtocolSpec` is part of the stable API, so a new variant would be a breaking change.
+//! CONTRIBUTING.md says how to add a custom protocol without one.
 
 pub mod byzantine_generals;
 pub mod common;
@@ -165,7 +166,7 @@ pub struct Entry {
     /// Descriptions of what a Byzantine node sends, one for each `LieKind` in the order `Contrary`,
     /// `Value`, `Denial`.
     pub lies: [&'static str; 3],
-    /// The names of the properties that the oracles check for this protocol.
+    /// The names of the properties that the oracles (property checkers) check for this protocol.
     pub judged: &'static [&'static str],
     /// The message types that the protocol's nodes exchange.
     pub messages: &'static [&'static MessageKind],

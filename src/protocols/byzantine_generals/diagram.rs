@@ -1,188 +1,282 @@
-//! The orders that each lieutenant received, and its decision.
-
-use std::hash::{Hash, Hasher};
-use std::sync::Arc;
+//! The diagram of one order: a table of what each lieutenant received, and what it decided.
+//!
+//! The commander sends an order, and the lieutenants relay it to each other. With *oral* (unsigned)
+//! orders there is a column for each sender. Here n1 is the commander:
+//!
+//! ```text
+//!      from n1  via n2   via n3   via n4   decides
+//! n2   attack            attack   retreat  attack
+//! n3   attack   attack            retreat  attack
+//! n4   traitor
+//! ```
+//!
+//! With signed orders, the columns show the one or two different orders that the commander signed.
+//!
+//! An order's *slot* is its sequence number. The diagram shows the order that the screen is
+//! following, or else the latest one that was decided. Each general also has a *card*, a box with a
+//! few facts about it.
 
 use super::facts::order_item;
-use super::{Generals, Order, Path, ReceivedOrders, State};
+use super::received_orders::DECIDED_ORDERS_KEPT;
+use super::{Generals, Order, ReceivedOrders, State};
 use crate::protocols::common::diagram::{
-    CARD_KEY, Cell, Column, Diagram, Fact, Moment, Tone, differ, nodes_that,
+    CARD_KEY, Cell, Column, Diagram, Fact, Moment, Rename, Tone, differ, nodes_that,
 };
 use crate::protocols::common::topic::Topic;
 use crate::sim::Address;
+use crate::sim::kernel::node_states::NodeStates;
 
-/// Orders overlap, so the next ones may be decided while one is still being shown.
-const HEARINGS: usize = 4;
-
-/// What a lieutenant had received for its last decisions. This has no effect on its behaviour, so
-/// states that differ only in this are equal.
-#[derive(Clone, Debug, Default)]
-pub(super) struct LastHearing([Option<Arc<(u64, ReceivedOrders)>>; HEARINGS]);
-
-impl LastHearing {
-    /// Keeps the hearings of the highest orders, since orders can be decided out of turn.
-    pub fn keep(&mut self, slot: u64, received: ReceivedOrders) {
-        let kept = &mut self.0[(slot % HEARINGS as u64) as usize];
-        if kept.as_ref().is_none_or(|last| last.0 <= slot) {
-            *kept = Some(Arc::new((slot, received)));
-        }
-    }
-}
-
-impl PartialEq for LastHearing {
-    fn eq(&self, _: &LastHearing) -> bool {
-        true
-    }
-}
-
-impl Eq for LastHearing {}
-
-impl Hash for LastHearing {
-    fn hash<H: Hasher>(&self, _: &mut H) {}
-}
-
-/// What a lieutenant was told. `None` is retreat.
-type Told = Option<Order>;
-
-fn hearing(state: &State, slot: u64) -> Option<&ReceivedOrders> {
-    let last = state.last_hearing.0[(slot % HEARINGS as u64) as usize]
-        .as_deref()
-        .filter(|(decided, _)| *decided == slot);
-    last.map(|(_, received)| received).or_else(|| state.hearing(slot))
-}
-
-fn decision(state: &State, slot: u64) -> Option<Told> {
-    state.recent_orders.iter().rfind(|line| line.slot == slot).map(|line| line.order)
-}
-
-/// Returns the value that enters a lieutenant's vote for `source`, or `None` if nothing has arrived
-/// from it. With more than one relay round, the value is itself a majority.
-fn told(generals: &Generals, state: &State, slot: u64, source: u16) -> Option<Told> {
-    let (received, mut path) = (hearing(state, slot)?, Path::from_slice(&[generals.commander()]));
-    path.extend((source != generals.commander()).then_some(source));
-    if path.len() > 1 && generals.depth() > 1 && decision(state, slot).is_some() {
-        return Some(received.majority_order(&path, (state.me, generals.nodes, generals.depth())));
-    }
-    received.has_path(&path).then(|| received.oral_order(&path))
-}
-
-fn caption(moment: &Moment<'_>, slot: u64, word: &dyn Fn(Told) -> String) -> Option<String> {
-    let states = moment.states::<Generals>()?;
-    let commander = states.protocol().commander();
-    let lieutenants = moment.correct().filter(|node| *node != commander);
-    let decisions = lieutenants.filter_map(|it| Some((it, decision(states.state(it), slot)?)));
-    let (first, order) = decisions.clone().next()?;
-    if let Some((second, other)) = decisions.clone().find(|(_, other)| *other != order) {
-        return Some(format!("n{first} decides {}, but n{second} {}.", word(order), word(other)));
-    }
-    let nodes = nodes_that(&decisions.map(|it| it.0).collect::<Vec<_>>(), ["decides", "decide"]);
-    let own = states.state(commander).recent_orders.back().map_or(0, |line| line.slot);
-    // The commander finishes an order a little before its lieutenants do.
-    let is_ahead = own > slot + 2 && moment.correct().any(|node| node == commander);
-    let ahead = is_ahead.then(|| format!(" The commander has gone on to order {own}."));
-    Some(format!("{nodes} {}.{}", word(order), ahead.unwrap_or_default()))
-}
-
-fn facts(moment: &Moment<'_>, generals: &Generals, state: &State, slot: u64) -> Vec<Fact> {
-    // A traitor's state says nothing about what it sends.
-    let is_loyal = !is_traitor(moment, state.me);
-    let order = |told: Option<Told>| {
-        let name = told.filter(|_| is_loyal).map(|it| moment.names.of(order_item(slot, it)));
-        name.map_or_else(Cell::none, Cell::plain)
-    };
-    if state.me == generals.commander() {
-        let stored = moment.stored(state.store.get(&CARD_KEY).copied());
-        let issued = state.last_issued.min(moment.instance().unwrap_or(u64::MAX));
-        return vec![Fact::new("order no.", Cell::plain(issued)), stored];
-    }
-    let received = if generals.spec.signatures {
-        hearing(state, slot).and_then(|it| it.signed().next())
-    } else {
-        told(generals, state, slot, generals.commander())
-    };
-    vec![Fact::new("chose", order(decision(state, slot))), Fact::new("was told", order(received))]
-}
-
-/// Up to 0.4.0, orders to attack were `plan A` and `plan B` only while the table showed several.
-fn with_former_names(column: Column, attacks: &[String]) -> Column {
-    if differ(attacks) {
-        return column.formerly_lettered("plan ", attacks.iter().cloned());
-    }
-    let only = attacks.first().map(|it| (it.clone(), "attack".to_owned()));
-    Column { former_names: Vec::from_iter(only), ..column }
-}
+/// The commander finishes an order a little before its lieutenants do, so the caption says that it
+/// is ahead only if it leads by more than this many orders.
+const USUAL_LEAD: u64 = 2;
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Generals>()?;
-    let (generals, commander) = (states.protocol(), states.protocol().commander());
-    let last = |node: u16| states.state(node).last_hearing.0.iter().flatten().map(|it| it.0).max();
-    let decided = moment.correct().filter_map(last).max().unwrap_or(1);
-    // A lieutenant forgets what it was told once it has decided some later orders.
-    let slot = moment
-        .instance()
-        .filter(|slot| slot.saturating_add(HEARINGS as u64) > decided)
-        .unwrap_or(decided);
-    let is_signed = generals.spec.signatures;
-    let relays = moment.all().filter(|it| *it != commander && generals.depth() > 0);
-    let sources: Vec<u16> = std::iter::once(commander).chain(relays).collect();
-    let values = |node: u16| -> Vec<Option<Told>> {
-        let state = states.state(node);
-        if is_signed {
-            let mut orders = hearing(state, slot).into_iter().flat_map(ReceivedOrders::signed);
-            return vec![orders.next(), orders.next(), decision(state, slot)];
-        }
-        let told = sources.iter().map(|source| told(generals, state, slot, *source));
-        told.chain([decision(state, slot)]).collect()
-    };
-    let word = |told: Told| moment.names.of(order_item(slot, told));
-    let cells = |node: u16| {
-        let (values, outcome) = (values(node), decision(states.state(node), slot));
-        let cell = |(index, value): (usize, Option<Told>)| match value {
-            Some(told) if outcome.is_some_and(|it| it != told) => Cell::of(Tone::Bad, word(told)),
-            Some(told) => Cell::plain(word(told)),
-            None if node == commander || !is_signed && sources.get(index) == Some(&node) => {
-                Cell::BLANK
-            }
-            None if outcome.is_some() => Cell::of(Tone::Muted, "nothing"),
-            None => Cell::none(),
-        };
-        if is_traitor(moment, node) {
-            return vec![Cell::of(Tone::Bad, "traitor")];
-        }
-        values.into_iter().enumerate().map(cell).collect()
-    };
-    let (mut columns, rule) = if is_signed {
-        let columns = vec![Column::new("signed", 7), Column::new("also signed", 7)];
-        (
-            columns,
-            "A lieutenant obeys if it holds exactly one signed order, and otherwise retreats.",
-        )
+    let generals = states.protocol();
+    let slot = shown_slot(moment, &states);
+    let view =
+        OrderView { moment: *moment, states, generals, slot, sources: sources(moment, generals) };
+
+    let rule = if generals.spec.signatures {
+        "A lieutenant obeys if it holds exactly one signed order, and otherwise retreats."
     } else {
-        let relayed = sources[1..].iter().map(|node| Column::optional(format!("via n{node}"), 7));
-        let columns = [Column::new(format!("from n{commander}"), 7)].into_iter().chain(relayed);
-        (
-            columns.collect(),
-            "Lieutenants relay the order and obey the majority. Silence is retreat.",
-        )
+        "Lieutenants relay the order and obey the majority. Silence is retreat."
     };
-    columns.push(Column::new("decides", 7));
-    let orders = &["attack", "retreat", "plan-#", "plan @", "nothing", "traitor"];
-    let attacks: Vec<String> =
-        moment.all().flat_map(values).flatten().filter(Option::is_some).map(word).collect();
-    let columns = columns.into_iter().map(|it| with_former_names(it.showing(orders), &attacks));
     Some(Diagram {
         frontier: None,
         topic: Some(Topic::Instance("order", slot)),
         title: format!("Order {slot}: who was told what"),
-        body: moment.table(columns.collect(), cells),
-        caption: caption(moment, slot, &word)
-            .unwrap_or_else(|| "No loyal lieutenant holds a decision.".to_owned()),
-        cards: moment.cards(|node| facts(moment, generals, states.state(node), slot)),
+        body: moment.table(view.columns(), |node| view.row(node)),
+        caption: view.caption(),
+        cards: moment.cards(|node| view.card(node)),
         rule: rule.to_owned(),
     })
 }
 
-/// A general keeps nothing from one order to the next, so a healed one is loyal again.
-fn is_traitor(moment: &Moment<'_>, node: u16) -> bool {
-    (moment.is_byzantine)(Address::Node(node)) && !(moment.is_healed)(Address::Node(node))
+fn shown_slot(moment: &Moment<'_>, states: &NodeStates<'_, Generals>) -> u64 {
+    let last_slots =
+        moment.correct_nodes().filter_map(|node| states.state(node).decided_orders.last_slot());
+    let last_decided = last_slots.max().unwrap_or(1);
+    match moment.instance() {
+        // A lieutenant forgets what it received once it has decided some later orders.
+        Some(followed) if followed.saturating_add(DECIDED_ORDERS_KEPT) > last_decided => followed,
+        _ => last_decided,
+    }
+}
+
+/// Lists the generals from which an oral order can arrive: the commander, and then the lieutenants
+/// if they relay it.
+fn sources(moment: &Moment<'_>, generals: &Generals) -> Vec<u16> {
+    let commander = generals.commander();
+    let mut sources = vec![commander];
+    if generals.depth() > 0 {
+        sources.extend(moment.node_numbers().filter(|node| *node != commander));
+    }
+    sources
+}
+
+/// What a general received or decided. The protocol itself represents retreat by `None`, but here
+/// `None` means that nothing has been received or decided.
+#[derive(Clone, Copy, PartialEq)]
+enum Plan {
+    Attack(Order),
+    Retreat,
+}
+
+impl Plan {
+    fn of(order: Option<Order>) -> Plan {
+        order.map_or(Plan::Retreat, Plan::Attack)
+    }
+}
+
+/// The state of all generals, as far as it concerns the order in `slot`.
+struct OrderView<'a> {
+    moment: Moment<'a>,
+    states: NodeStates<'a, Generals>,
+    generals: &'a Generals,
+    slot: u64,
+    /// The generals that have a column if orders are oral.
+    sources: Vec<u16>,
+}
+
+impl OrderView<'_> {
+    fn columns(&self) -> Vec<Column> {
+        const WIDTH: usize = 7;
+        /// The texts that a cell can contain, with `#` for a number and `@` for a letter.
+        const FORMS: &[&str] = &["attack", "retreat", "plan-#", "plan @", "nothing", "traitor"];
+
+        let mut columns = Vec::new();
+        if self.generals.spec.signatures {
+            columns.push(Column::new("signed", WIDTH));
+            columns.push(Column::new("also signed", WIDTH));
+        } else {
+            columns.push(Column::new(format!("from n{}", self.generals.commander()), WIDTH));
+            for lieutenant in &self.sources[1..] {
+                columns.push(Column::optional(format!("via n{lieutenant}"), WIDTH));
+            }
+        }
+        columns.push(Column::new("decides", WIDTH));
+
+        // Older lesson files have other names for the orders to attack, so each column must know
+        // which of those orders the table shows.
+        let plans = self.moment.node_numbers().flat_map(|node| self.row_plans(node)).flatten();
+        let attacks: Vec<String> =
+            plans.filter(|plan| *plan != Plan::Retreat).map(|plan| self.name(plan)).collect();
+        columns
+            .into_iter()
+            .map(|column| with_former_names(column.showing(FORMS), &attacks))
+            .collect()
+    }
+
+    fn row(&self, node: u16) -> Vec<Cell> {
+        if self.is_traitor(node) {
+            return vec![Cell::of(Tone::Bad, "traitor")];
+        }
+
+        let decision = self.decision(node);
+        let mut cells = Vec::new();
+        for (column, plan) in self.row_plans(node).into_iter().enumerate() {
+            let is_own_column =
+                !self.generals.spec.signatures && self.sources.get(column) == Some(&node);
+            cells.push(match plan {
+                // Highlight a received order that differs from the general's decision.
+                Some(plan) if decision.is_some_and(|decided| decided != plan) => {
+                    Cell::of(Tone::Bad, self.name(plan))
+                }
+                Some(plan) => Cell::plain(self.name(plan)),
+                // The commander receives nothing, and no lieutenant relays to itself.
+                None if node == self.generals.commander() || is_own_column => Cell::BLANK,
+                // The general decided without this message. Until then, it may still arrive.
+                None if decision.is_some() => Cell::of(Tone::Muted, "nothing"),
+                None => Cell::none(),
+            });
+        }
+        cells
+    }
+
+    /// Returns a general's value for each column: what it received, and then its decision.
+    fn row_plans(&self, node: u16) -> Vec<Option<Plan>> {
+        let mut plans = if self.generals.spec.signatures {
+            vec![self.signed_plan(node, 0), self.signed_plan(node, 1)]
+        } else {
+            self.sources.iter().map(|source| self.oral_plan(node, *source)).collect()
+        };
+        plans.push(self.decision(node));
+        plans
+    }
+
+    /// Says what the loyal lieutenants decided, or names two that disagree.
+    fn caption(&self) -> String {
+        let commander = self.generals.commander();
+        let lieutenants = self.moment.correct_nodes().filter(|node| *node != commander);
+        let decisions = lieutenants.filter_map(|node| Some((node, self.decision(node)?)));
+        let Some((first_node, plan)) = decisions.clone().next() else {
+            return "No loyal lieutenant holds a decision.".to_owned();
+        };
+        let name = self.name(plan);
+        if let Some((other_node, other_plan)) = decisions.clone().find(|(_, other)| *other != plan)
+        {
+            let other_name = self.name(other_plan);
+            return format!("n{first_node} decides {name}, but n{other_node} {other_name}.");
+        }
+
+        let deciders: Vec<u16> = decisions.map(|(node, _)| node).collect();
+        let agreement = format!("{} {name}.", nodes_that(&deciders, ["decides", "decide"]));
+        let commander_slot = self.state(commander).recent_orders.back().map_or(0, |line| line.slot);
+        let is_commander_ahead = commander_slot > self.slot + USUAL_LEAD;
+        if is_commander_ahead && self.moment.correct_nodes().any(|node| node == commander) {
+            return format!("{agreement} The commander has gone on to order {commander_slot}.");
+        }
+        agreement
+    }
+
+    fn card(&self, node: u16) -> Vec<Fact> {
+        let commander = self.generals.commander();
+        if node == commander {
+            let state = self.state(node);
+            // If the screen follows an earlier order, show that order's number.
+            let issued = state.last_issued.min(self.moment.instance().unwrap_or(u64::MAX));
+            let stored = self.moment.stored(state.store.get(&CARD_KEY).copied());
+            return vec![Fact::new("order no.", Cell::plain(issued)), stored];
+        }
+
+        let received = if self.generals.spec.signatures {
+            self.signed_plan(node, 0)
+        } else {
+            self.oral_plan(node, commander)
+        };
+        vec![
+            Fact::new("chose", self.card_cell(node, self.decision(node))),
+            Fact::new("was told", self.card_cell(node, received)),
+        ]
+    }
+
+    fn card_cell(&self, node: u16, plan: Option<Plan>) -> Cell {
+        match plan {
+            // A traitor's state says nothing about what it sends.
+            Some(plan) if !self.is_traitor(node) => Cell::plain(self.name(plan)),
+            _ => Cell::none(),
+        }
+    }
+
+    /// Returns the value that enters a lieutenant's vote for `source`, or `None` if nothing has
+    /// arrived from it. With more than one relay round, the value is itself a majority.
+    fn oral_plan(&self, node: u16, source: u16) -> Option<Plan> {
+        let received = self.received(node)?;
+        let path = self.generals.shortest_path(source);
+        let is_relayed = source != self.generals.commander();
+        if is_relayed && self.generals.depth() > 1 && self.decision(node).is_some() {
+            return Some(Plan::of(received.majority_order(&path, self.generals.viewpoint(node))));
+        }
+        received.has_path(&path).then(|| Plan::of(received.oral_order(&path)))
+    }
+
+    /// Returns one of the different signed orders that a lieutenant received, counting from 0.
+    fn signed_plan(&self, node: u16, index: usize) -> Option<Plan> {
+        self.received(node)?.signed().nth(index).map(Plan::of)
+    }
+
+    fn decision(&self, node: u16) -> Option<Plan> {
+        let line = self.state(node).recent_orders.iter().rfind(|line| line.slot == self.slot)?;
+        Some(Plan::of(line.order))
+    }
+
+    fn received(&self, node: u16) -> Option<&ReceivedOrders> {
+        let state = self.state(node);
+        state.decided_orders.get(self.slot).or_else(|| state.received_orders.get(&self.slot))
+    }
+
+    fn state(&self, node: u16) -> &State {
+        self.states.state(node)
+    }
+
+    /// Returns whether a general is Byzantine now. One whose fault was healed is loyal again,
+    /// because a general carries nothing over from one order to the next.
+    fn is_traitor(&self, node: u16) -> bool {
+        let address = Address::Node(node);
+        (self.moment.is_byzantine)(address) && !(self.moment.is_healed)(address)
+    }
+
+    /// Returns a plan's display name, such as `attack`, `plan-2` or `retreat`.
+    fn name(&self, plan: Plan) -> String {
+        let order = match plan {
+            Plan::Attack(order) => Some(order),
+            Plan::Retreat => None,
+        };
+        self.moment.names.name_of(order_item(self.slot, order))
+    }
+}
+
+/// Adds the names that lesson files for releases up to 0.4.0 expect. Orders to attack were `plan A`
+/// and `plan B` while the table showed several, and otherwise `attack`.
+fn with_former_names(mut column: Column, attacks: &[String]) -> Column {
+    if differ(attacks) {
+        return column.formerly_lettered("plan ", attacks.iter().cloned());
+    }
+    if let Some(only_attack) = attacks.first() {
+        column
+            .former_names
+            .push(Rename { current: only_attack.clone(), former: "attack".to_owned() });
+    }
+    column
 }

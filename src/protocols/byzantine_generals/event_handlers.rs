@@ -1,4 +1,18 @@
 //! A general's event handling: issuing orders, relaying them and advancing rounds.
+//!
+//! The parent module explains the two algorithms: OM(m) with oral (unsigned) messages, and SM(m)
+//! with signed ones. An order's *slot* is its sequence number, and `None` in place of an order
+//! means "retreat". The outbox's `react`, `ignore` and `decide` only record in the trace
+//! what the general did and why.
+//!
+//! An order takes m + 1 rounds, where m is `Generals::depth`:
+//!
+//! 1. The commander turns a client's write into an order and sends it (`issue_order`).
+//! 2. Each lieutenant records every version that it receives, and relays it unless it has already
+//!    been relayed m times (`receive`).
+//! 3. When its last round ends, a lieutenant picks one version and obeys it (`decide`). With oral
+//!    messages, it does so as soon as all of them have arrived.
+//! 4. When its own last round ends, the commander responds to the client (`end_commander_round`).
 
 use std::ops::RangeInclusive;
 
@@ -9,9 +23,9 @@ use super::{
     Timer, UNSENT_MAX, WAITING_MAX,
 };
 use crate::sim::{
-    Address, CallId, Event, Op, Outbox, Outcome, ProtocolEvent, Reaction, Reason, Span, Until,
+    Address, CallId, DecisionKind, Event, Op, Outbox, Outcome, Peers, ProtocolEvent, Reaction,
+    Reason, Span, Until,
 };
-use crate::sim::{DecisionKind, Peers};
 
 /// Number of recently decided orders that a general keeps for display in the UI's node inspector.
 const LOG_ROWS_MAX: usize = 64;
@@ -28,17 +42,21 @@ impl Generals {
     /// generals that started late.
     pub(super) fn order_duration(&self) -> RangeInclusive<Span> {
         let rounds = u64::from(self.depth()) + 2;
-        let (low, high) = (self.spec.round.0.start(), self.spec.round.0.end());
-        Span(low.0 * rounds)..=Span(high.0 * rounds)
+        let round = &self.spec.round.0;
+        Span(round.start().0 * rounds)..=Span(round.end().0 * rounds)
     }
 
     /// Returns the number of messages that a lieutenant receives per order if none is omitted.
     fn messages_per_lieutenant(&self) -> usize {
-        let mut of_round: usize = 1;
-        (0..self.depth()).fold(1, |sum, hops| {
-            of_round *= usize::from(self.nodes).saturating_sub(2 + usize::from(hops));
-            sum + of_round
-        })
+        let mut total = 1;
+        let mut in_round = 1;
+        for hops in 0..self.depth() {
+            // Each path is extended by every general that is not on it yet, except the receiver.
+            // That rules out the commander, the receiver and the `hops` earlier relayers.
+            in_round *= usize::from(self.nodes).saturating_sub(2 + usize::from(hops));
+            total += in_round;
+        }
+        total
     }
 }
 
@@ -46,9 +64,8 @@ impl State {
     /// Picks the order that a traitor sends when the true message says "retreat". Returns the order
     /// in `recent_orders` with sequence number `slot`, or else the most recent order there.
     pub(super) fn forged_attack_order(&self, slot: u64) -> Option<Order> {
-        let last = self.recent_orders.iter().rev().find(|line| line.slot == slot);
-        last.and_then(|line| line.order)
-            .or_else(|| self.recent_orders.back().and_then(|line| line.order))
+        let same_slot = self.recent_orders.iter().rfind(|line| line.slot == slot);
+        same_slot.and_then(|line| line.order).or_else(|| self.recent_orders.back()?.order)
     }
 
     pub(super) fn is_done(&self, slot: u64) -> bool {
@@ -60,13 +77,16 @@ impl State {
         self.first_new_order.is_some_and(|first| slot >= first)
     }
 
+    /// Marks an order as finished, so that further messages about it are ignored.
     fn mark_done(&mut self, slot: u64) {
         self.finished_slots.insert(slot);
+        // Keep the set small by moving consecutive slots from it into `done_up_to`.
         while let Some(next) = self.done_up_to.checked_add(1)
             && self.finished_slots.remove(&next)
         {
             self.done_up_to = next;
         }
+        // If an order never arrives, its gap would make the set grow forever. Give up on it.
         if self.finished_slots.len() > DONE_MAX
             && let Some(oldest) = self.finished_slots.pop_first()
         {
@@ -80,17 +100,23 @@ impl Step<'_> {
         match event {
             Event::Request { call, op } => self.on_client_request(call, op),
             Event::Deliver { from: Address::Node(from), msg } => self.receive(from, msg),
+            // Only the commander has orders in `in_progress`.
             Event::Timeout(Timer::Round(slot)) if self.state.in_progress.contains_key(&slot) => {
                 self.end_commander_round(slot);
             }
             Event::Timeout(Timer::Round(slot)) => self.end_lieutenant_round(slot),
             Event::Timeout(Timer::Rejoin) => self.state.has_just_restarted = false,
             Event::Saved(write_id) => {
+                // The orders that waited for this write have now been sent, which makes room.
                 self.state.unsent.retain(|awaited| *awaited > write_id);
                 self.issue_queued_orders();
             }
             Event::Deliver { .. } => {}
         }
+    }
+
+    fn arm_round_timer(&mut self, slot: u64) {
+        self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
     }
 
     // Event handlers for the commander.
@@ -114,24 +140,28 @@ impl Step<'_> {
         if self.state.completed_requests.contains(&order.call) {
             return self.out.answer(call, Outcome::Written);
         }
-        let waits = self.state.waiting.iter().any(|(_, other)| other.call == order.call);
-        let open = self.state.in_progress.values().any(|given| given.order.call == order.call);
-        if waits || open {
-            return self.out.ignore(Reason::InProgress); // A retry; the response is sent when the order completes.
+        let is_queued = self.state.waiting.iter().any(|(_, other)| other.call == order.call);
+        let is_issued =
+            self.state.in_progress.values().any(|issued| issued.order.call == order.call);
+        if is_queued || is_issued {
+            // A retry. The response is sent when the order completes.
+            return self.out.ignore(Reason::InProgress);
         }
         if !self.can_issue() {
-            if self.state.waiting.len() < WAITING_MAX {
-                self.out.react(Reaction::Keeps(Until::Ordered));
-                self.state.waiting.push_back((call, order));
+            if self.state.waiting.len() >= WAITING_MAX {
+                return self.out.ignore(Reason::Full);
             }
-            return self.out.ignore(Reason::Full);
+            self.out.react(Reaction::Keeps(Until::Ordered));
+            return self.state.waiting.push_back((call, order));
         }
         self.issue_order(call, order);
     }
 
     fn can_issue(&self) -> bool {
-        self.state.in_progress.len() < OPEN_MAX
-            && (self.state.unsent.len() < UNSENT_MAX || self.out.has_rules_of_0_7())
+        // Replays of runs up to release 0.7.0 have no limit on the orders that wait for the disk.
+        let is_disk_keeping_up =
+            self.state.unsent.len() < UNSENT_MAX || self.out.has_rules_of_0_7();
+        self.state.in_progress.len() < OPEN_MAX && is_disk_keeping_up
     }
 
     fn issue_queued_orders(&mut self) {
@@ -147,9 +177,11 @@ impl Step<'_> {
         self.state.last_issued += 1;
         let slot = self.state.last_issued;
         self.out.react(Reaction::GivesOrder);
+
         // Persist the order number before sending, so that it is never reused.
         let write_id = self.out.save(Delta::Begun(slot));
         self.state.unsent.push_back(write_id);
+
         let me = self.state.me;
         let msg = if self.generals.spec.signatures {
             Message::Signed { order: self.out.sign((slot, Some(order))), chain: Vec::new() }
@@ -159,9 +191,10 @@ impl Step<'_> {
         for lieutenant in (1..=self.generals.nodes).filter(|node| *node != me) {
             self.out.send(Address::Node(lieutenant), msg.clone());
         }
+
         self.report_decision(slot, Some(order));
         self.state.in_progress.insert(slot, IssuedOrder { call, order, round: 1 });
-        self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
+        self.arm_round_timer(slot);
     }
 
     /// Handles the commander's round timer for order number `slot` by starting the next round.
@@ -169,11 +202,12 @@ impl Step<'_> {
     /// client.
     fn end_commander_round(&mut self, slot: u64) {
         let rounds = self.generals.depth() + 1;
-        let Some(given) = self.state.in_progress.get_mut(&slot) else { return };
-        if given.round < rounds {
-            given.round += 1;
-            return self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
+        let Some(issued) = self.state.in_progress.get_mut(&slot) else { return };
+        if issued.round < rounds {
+            issued.round += 1;
+            return self.arm_round_timer(slot);
         }
+
         let Some(IssuedOrder { call, order, .. }) = self.state.in_progress.remove(&slot) else {
             return;
         };
@@ -191,7 +225,8 @@ impl Step<'_> {
     /// Records and relays an order received from another general. Ignores it if its relay path is
     /// invalid or its round has ended.
     fn receive(&mut self, from: u16, msg: Message) {
-        let (slot, path) = (msg.slot(), msg.path());
+        let slot = msg.slot();
+        let path = msg.path();
         if self.state.me == self.generals.commander() || !self.is_valid_path(from, &path) {
             return self.out.ignore(Reason::Invalid);
         }
@@ -204,6 +239,9 @@ impl Step<'_> {
             self.out.ignore(Reason::Recovering);
             return self.state.mark_done(slot);
         }
+
+        // After a restart, the first order that comes directly from the commander shows which
+        // orders are new. A relayed one does not, because a traitor may replay an old order.
         if from == self.generals.commander() && !self.state.is_new(slot) {
             self.state.first_new_order = Some(slot);
         }
@@ -214,32 +252,47 @@ impl Step<'_> {
                 return self.state.mark_done(slot);
             }
             self.state.received_orders.insert(slot, ReceivedOrders::new());
-            self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
+            self.arm_round_timer(slot);
         }
+        self.record_and_relay(slot, path, msg);
+    }
+
+    fn record_and_relay(&mut self, slot: u64, path: Path, msg: Message) {
         let Some(received) = self.state.received_orders.get_mut(&slot) else { return };
+        // A message that has passed through k generals belongs to round k.
         if path.len() < usize::from(received.round) {
             return self.out.ignore(Reason::TooLate); // Its round is over, so treat it as absent.
         }
-        let relays = path.len() <= usize::from(self.generals.depth());
+
+        let should_relay = path.len() <= usize::from(self.generals.depth());
         match msg {
             Message::Oral { order, .. } if !self.generals.spec.signatures => {
-                if received.record_oral(path.clone(), order) {
-                    // With more rounds, the majority is not taken over the messages themselves.
-                    let tally = (self.generals.depth() == 1).then(|| received.tally());
-                    self.out.react(Reaction::NotesOrder { relays, tally });
-                    self.relay_oral(slot, order, path);
-                    self.decide_if_complete(slot);
-                } else {
-                    self.out.ignore(Reason::Known);
+                let is_new = received.record_oral(path.clone(), order);
+                if !is_new {
+                    return self.out.ignore(Reason::Known);
                 }
+                // Show a running count of attacks and retreats only with one relay round. With
+                // more, the decision is a majority of majorities, which such a count does not
+                // predict.
+                let tally = (self.generals.depth() == 1).then(|| received.tally());
+                self.out.react(Reaction::NotesOrder { relays: should_relay, tally });
+                if should_relay {
+                    self.relay_oral(slot, order, path);
+                }
+                self.decide_if_complete(slot);
             }
             Message::Signed { order, chain } if self.generals.spec.signatures => {
-                let same = chain.iter().all(|signed| signed.value() == order.value());
-                if same && received.record_signed(&order) {
-                    self.out.react(Reaction::NotesOrder { relays, tally: None });
+                // Every lieutenant must have signed the same order as the commander.
+                if chain.iter().any(|signed| signed.value() != order.value()) {
+                    return self.out.ignore(Reason::Invalid);
+                }
+                let is_new = received.record_signed(&order);
+                if !is_new {
+                    return self.out.ignore(Reason::Known);
+                }
+                self.out.react(Reaction::NotesOrder { relays: should_relay, tally: None });
+                if should_relay {
                     self.countersign(&order, &chain, &path);
-                } else {
-                    self.out.ignore(if same { Reason::Known } else { Reason::Invalid });
                 }
             }
             Message::Oral { .. } | Message::Signed { .. } => self.out.ignore(Reason::Invalid),
@@ -250,21 +303,19 @@ impl Step<'_> {
     /// start at the commander, end at the sender `from`, repeat no general and not include this
     /// one. Its length must be at most m + 1, where m is the number of relay rounds.
     fn is_valid_path(&self, from: u16, path: &Path) -> bool {
-        let known = |node: &u16| (1..=self.generals.nodes).contains(node) && *node != self.state.me;
-        let once = path.iter().enumerate().all(|(k, node)| !path[..k].contains(node));
+        let is_other_general =
+            |node: &u16| (1..=self.generals.nodes).contains(node) && *node != self.state.me;
+        let has_repeat = path.iter().enumerate().any(|(index, node)| path[..index].contains(node));
         path.first() == Some(&self.generals.commander())
             && path.last() == Some(&from)
             && path.len() <= usize::from(self.generals.depth()) + 1
-            && path.iter().all(known)
-            && once
+            && path.iter().all(is_other_general)
+            && !has_repeat
     }
 
     /// Relays a received oral order to all generals that it has not passed through (step 2 of the
     /// paper's OM(m)).
     fn relay_oral(&mut self, slot: u64, order: Option<Order>, mut path: Path) {
-        if path.len() > usize::from(self.generals.depth()) {
-            return;
-        }
         let me = self.state.me;
         path.push(me);
         for node in (1..=self.generals.nodes).filter(|node| !path.contains(node)) {
@@ -276,9 +327,6 @@ impl Step<'_> {
     /// Signs a newly received order and relays it to the generals that have not signed it (step 2B
     /// of the paper's SM(m)).
     fn countersign(&mut self, order: &SignedOrder, chain: &[SignedOrder], path: &Path) {
-        if path.len() > usize::from(self.generals.depth()) {
-            return;
-        }
         let mut chain = chain.to_vec();
         chain.push(self.out.sign(*order.value()));
         let me = self.state.me;
@@ -291,13 +339,8 @@ impl Step<'_> {
     /// Decides order number `slot` early, without waiting for the round timer, if every expected
     /// message about the order has arrived.
     fn decide_if_complete(&mut self, slot: u64) {
-        let all = self.generals.messages_per_lieutenant();
-        if self
-            .state
-            .received_orders
-            .get(&slot)
-            .is_some_and(|received| received.oral_count() >= all)
-        {
+        let Some(received) = self.state.received_orders.get(&slot) else { return };
+        if received.oral_count() >= self.generals.messages_per_lieutenant() {
             self.decide(slot);
         }
     }
@@ -307,14 +350,13 @@ impl Step<'_> {
         let Some(received) = self.state.received_orders.get_mut(&slot) else { return };
         received.round += 1;
         if received.round <= rounds {
-            return self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
+            return self.arm_round_timer(slot);
         }
         self.decide(slot);
     }
 
     /// Decides which order to obey for sequence number `slot` (step 3 of OM(m) and SM(m) in the
-    /// paper). Without signatures, the majority wins. With signatures, the signed order is obeyed
-    /// if there is exactly one.
+    /// paper).
     fn decide(&mut self, slot: u64) {
         let Some(received) = self.state.received_orders.remove(&slot) else { return };
         self.out.disarm(Timer::Round(slot));
@@ -323,56 +365,72 @@ impl Step<'_> {
             self.out.ignore(Reason::Recovering);
             return self.state.mark_done(slot);
         }
-        let (generals, me) = (self.generals, self.state.me);
-        let commander = generals.commander();
-        let order = if generals.spec.signatures {
-            if received.proves_treason() {
-                let from = Address::Node(commander);
-                self.out.note(ProtocolEvent::Contained { by: "signed orders", from });
-                self.out.decide(DecisionKind::SeesTwoOrders(from));
-            }
-            received.choice()
+
+        let order = if self.generals.spec.signatures {
+            self.decide_signed(&received)
         } else {
-            let shape = (me, generals.nodes, generals.depth());
-            let root = Path::from_slice(&[commander]);
-            let values = received.values(&root, shape);
-            let order = majority(&values);
-            match order {
-                Some(_) => self.out.decide(DecisionKind::Attacks(tally(values.iter()))),
-                None => self.explain_retreat(&received, &values),
-            }
-            if received.oral_order(&root) != order {
-                self.report_outvoted(commander);
-            }
-            if generals.depth() > 0 {
-                for other in (1..=generals.nodes).filter(|node| *node != me && *node != commander) {
-                    let path = Path::from_slice(&[commander, other]);
-                    if received.majority_order(&path, shape) != order {
-                        self.report_outvoted(other);
-                    }
-                }
-            }
-            order
+            self.decide_oral(&received)
         };
-        self.state.last_hearing.keep(slot, received);
+        self.state.decided_orders.insert(slot, received);
         self.state.mark_done(slot);
         self.report_decision(slot, order);
         self.obey(slot, order);
     }
 
-    /// Records which generals sent nothing about an order, and which said retreat.
+    /// Returns the signed order if there is exactly one, and otherwise "retreat".
+    fn decide_signed(&mut self, received: &ReceivedOrders) -> Option<Order> {
+        if received.proves_treason() {
+            let commander = Address::Node(self.generals.commander());
+            self.out.note(ProtocolEvent::Contained { by: "signed orders", from: commander });
+            self.out.decide(DecisionKind::SeesTwoOrders(commander));
+        }
+        received.choice()
+    }
+
+    /// Returns the majority of the oral orders, and reports each general that it outvotes.
+    fn decide_oral(&mut self, received: &ReceivedOrders) -> Option<Order> {
+        let commander = self.generals.commander();
+        let viewpoint = self.generals.viewpoint(self.state.me);
+        let direct_path = self.generals.shortest_path(commander);
+        let values = received.values(&direct_path, viewpoint);
+        let order = majority(&values);
+        match order {
+            Some(_) => self.out.decide(DecisionKind::Attacks(tally(values.iter()))),
+            None => self.explain_retreat(received, &values),
+        }
+
+        if received.oral_order(&direct_path) != order {
+            self.report_outvoted(commander);
+        }
+        if self.generals.depth() > 0 {
+            for lieutenant in self.other_lieutenants() {
+                let path = self.generals.shortest_path(lieutenant);
+                if received.majority_order(&path, viewpoint) != order {
+                    self.report_outvoted(lieutenant);
+                }
+            }
+        }
+        order
+    }
+
+    /// Records in the trace which generals sent nothing about an order, and which said retreat.
+    /// `values` has the commander's value, and then that of each other lieutenant.
     fn explain_retreat(&mut self, received: &ReceivedOrders, values: &[Option<Order>]) {
-        let (commander, me) = (self.generals.commander(), self.state.me);
-        let others = (1..=self.generals.nodes).filter(|it| ![commander, me].contains(it));
-        let senders = std::iter::once(commander).chain(others).zip(values);
-        let retreating = senders.filter(|it| it.1.is_none()).map(|it| it.0);
-        let said = |general: &u16| {
-            let path = &[commander, *general][..=usize::from(*general != commander)];
-            received.has_path(path).then(|| received.oral_order(path))
-        };
-        let silent = Peers::of(retreating.clone().filter(|it| said(it).is_none()));
-        let opposed = Peers::of(retreating.filter(|it| said(it) == Some(None)));
+        let senders = std::iter::once(self.generals.commander()).chain(self.other_lieutenants());
+        let retreating =
+            senders.zip(values).filter(|(_, value)| value.is_none()).map(|(sender, _)| sender);
+
+        let path_of = |sender: &u16| self.generals.shortest_path(*sender);
+        let silent =
+            Peers::of(retreating.clone().filter(|sender| !received.has_path(&path_of(sender))));
+        let opposed = Peers::of(retreating.filter(|sender| received.is_retreat(&path_of(sender))));
         self.out.decide(DecisionKind::Retreats { silent, opposed, tally: tally(values.iter()) });
+    }
+
+    fn other_lieutenants(&self) -> impl Iterator<Item = u16> + Clone + use<> {
+        let commander = self.generals.commander();
+        let me = self.state.me;
+        (1..=self.generals.nodes).filter(move |node| *node != commander && *node != me)
     }
 
     fn report_outvoted(&mut self, general: u16) {

@@ -1,4 +1,9 @@
 //! Messages of the Byzantine generals protocol.
+//!
+//! The commander sends an order to its lieutenants, which relay it to each other. An order is
+//! either "attack", which performs a client's write, or "retreat". Nodes exchange [`Message`]s. The
+//! trace keeps only a summary of each: one of the four `MessageKind`s below, with the fields
+//! `order` (the sequence number), `attack` (1 or 0) and `hops` (the length of the path).
 
 use std::fmt;
 
@@ -67,8 +72,14 @@ impl Order {
     /// Fabricates a false order from the real order `truth`, with a different value and a request
     /// ID that no client uses.
     pub(super) fn fabricate(truth: Option<Order>) -> Order {
-        let truth = truth.unwrap_or(Order { call: 1 << 32, key: 1, value: 0 });
-        Order { call: truth.call | 1 << 31, value: truth.value.saturating_add(1), ..truth }
+        /// Request 0 of client 1, packed as by `CallId::key`. It stands in if `truth` is "retreat".
+        const BLANK_REQUEST: u64 = 1 << 32;
+        /// Bit set in a request's serial number to forge an ID that no client uses.
+        const FORGED_SERIAL_BIT: u64 = 1 << 31;
+
+        let Order { call, key, value } =
+            truth.unwrap_or(Order { call: BLANK_REQUEST, key: 1, value: 0 });
+        Order { call: call | FORGED_SERIAL_BIT, key, value: value.saturating_add(1) }
     }
 }
 
@@ -83,6 +94,20 @@ pub type Path = SmallVec<[u16; 6]>;
 
 /// A signed (order number, order) pair.
 pub type SignedOrder = Signed<(u64, Option<Order>)>;
+
+/// Returns the order that was signed, or `None` for "retreat".
+pub(super) fn signed_content(signed: &SignedOrder) -> Option<Order> {
+    let (_slot, order) = signed.value();
+    *order
+}
+
+/// Returns the number of the general that signed an order, or 0 if the signer is not a node.
+fn signing_general(signed: &SignedOrder) -> u16 {
+    match signed.signer() {
+        Address::Node(node) => node,
+        Address::Client(_) | Address::Monitor(_) => 0,
+    }
+}
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
@@ -110,7 +135,10 @@ impl Message {
     pub fn slot(&self) -> u64 {
         match self {
             Message::Oral { slot, .. } => *slot,
-            Message::Signed { order, .. } => order.value().0,
+            Message::Signed { order, .. } => {
+                let (slot, _) = order.value();
+                *slot
+            }
         }
     }
 
@@ -118,7 +146,7 @@ impl Message {
     pub fn order(&self) -> Option<Order> {
         match self {
             Message::Oral { order, .. } => *order,
-            Message::Signed { order, .. } => order.value().1,
+            Message::Signed { order, .. } => signed_content(order),
         }
     }
 
@@ -134,7 +162,7 @@ impl Message {
                 Some(Message::Oral { slot: *slot, order: replacement, path: path.clone() })
             }
             Message::Signed { order, chain } => {
-                let slot = order.value().0;
+                let slot = self.slot();
                 let re_sign =
                     |signed: &SignedOrder| signer.sign(signed.signer(), (slot, replacement));
                 let chain = chain.iter().map(re_sign).collect::<Option<Vec<SignedOrder>>>()?;
@@ -160,11 +188,7 @@ impl Message {
         match self {
             Message::Oral { path, .. } => path.clone(),
             Message::Signed { order, chain } => {
-                let by = |signed: &SignedOrder| match signed.signer() {
-                    Address::Node(node) => node,
-                    Address::Client(_) | Address::Monitor(_) => 0,
-                };
-                std::iter::once(order).chain(chain).map(by).collect()
+                std::iter::once(order).chain(chain).map(signing_general).collect()
             }
         }
     }
@@ -175,6 +199,7 @@ impl Message {
             Message::Oral { path, .. } => path.len(),
             Message::Signed { chain, .. } => chain.len() + 1,
         };
+        // The first hop is the commander's own message. Any later hop is a lieutenant's report.
         let kind = match (self, hops) {
             (Message::Oral { .. }, 0..=1) => &ORDER,
             (Message::Oral { .. }, _) => &REPORT,
@@ -189,10 +214,11 @@ impl Message {
 /// Returns the long and short display labels of a message, or `None` to display the message type's
 /// name instead.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+    let [_slot, attack, ..] = summary.values;
     Some(match summary.kind.name {
-        "Order" | "SignedOrder" if summary.values[1] == 1 => ("order: attack", "attack"),
+        "Order" | "SignedOrder" if attack == 1 => ("order: attack", "attack"),
         "Order" | "SignedOrder" => ("order: retreat", "retreat"),
-        "Report" | "SignedReport" if summary.values[1] == 1 => ("relay: attack", "attack"),
+        "Report" | "SignedReport" if attack == 1 => ("relay: attack", "attack"),
         "Report" | "SignedReport" => ("relay: retreat", "retreat"),
         _ => return None,
     })

@@ -56,8 +56,8 @@
 //!
 //! A restarted lieutenant has missed messages, so it does not take part in any order that it learns
 //! of until a full set of rounds has elapsed. It has also forgotten which orders are finished, and a
-//! traitor may replay one. So it decides only from the next order on that it receives from the
-//! commander directly.
+//! traitor may replay one. So it decides nothing until it receives an order from the commander
+//! directly, and then only that order and later ones.
 
 mod diagram;
 mod event_handlers;
@@ -72,6 +72,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use event_handlers::Step;
 use imbl::OrdMap;
 pub use message::{Message, ORDER, Order, Path, REPORT, SIGNED_ORDER, SIGNED_REPORT};
+use received_orders::{DecidedOrders, Viewpoint, format_order};
 pub use received_orders::{ReceivedOrders, majority};
 use serde::{Deserialize, Serialize};
 
@@ -176,20 +177,26 @@ impl GeneralsSpec {
             let expected = format!("a node from n1 to n{nodes}");
             return Err(InvalidSetting { field: "commander", message, expected });
         }
+        self.check_depth(nodes)
+    }
+
+    fn check_depth(&self, nodes: u16) -> Result<(), InvalidSetting> {
         let depth = self.depth_for(nodes);
         // At most n - 2 relay rounds (`depth`) are useful, because by then an order has passed
         // through every general.
-        let all = nodes.saturating_sub(2);
+        let useful_max = nodes.saturating_sub(2);
         // Check the message count against `MESSAGES_MAX`, but only for unsigned orders. With
         // signatures the count stays small, because a lieutenant relays at most two orders in
         // total.
-        let fits = |depth: &u16| self.signatures || messages(nodes, *depth) <= MESSAGES_MAX;
-        if depth <= all && fits(&depth) {
+        let is_affordable =
+            |depth: &u16| self.signatures || messages(nodes, *depth) <= MESSAGES_MAX;
+        if depth <= useful_max && is_affordable(&depth) {
             return Ok(());
         }
+
         let message = format!("a depth of `{depth}` is out of range for {nodes} generals");
-        let most = (0..=all).rev().find(fits).unwrap_or(0);
-        let expected = if most == all {
+        let most = (0..=useful_max).rev().find(is_affordable).unwrap_or(0);
+        let expected = if most == useful_max {
             format!("at most {most}: further rounds would have no recipients")
         } else {
             format!("at most {most}: an order may use at most {MESSAGES_MAX} messages")
@@ -220,12 +227,15 @@ const fn max_oral_traitors(nodes: u16) -> u16 {
 /// Returns the number of messages that the oral-message algorithm sends for one order, with `nodes`
 /// generals and `depth` relay rounds.
 pub fn messages(nodes: u16, depth: u16) -> u64 {
-    let mut of_round: u64 = 1;
-    (0..=depth).fold(0, |sum: u64, hops| {
-        let audience = u64::from(nodes).saturating_sub(1 + u64::from(hops));
-        of_round = of_round.saturating_mul(audience);
-        sum.saturating_add(of_round)
-    })
+    let mut total: u64 = 0;
+    let mut in_round: u64 = 1;
+    for hops in 0..=depth {
+        // An order goes to every general but the commander and the `hops` that relayed it.
+        let recipients = u64::from(nodes).saturating_sub(1 + u64::from(hops));
+        in_round = in_round.saturating_mul(recipients);
+        total = total.saturating_add(in_round);
+    }
+    total
 }
 
 /// The Byzantine generals protocol, running on nodes numbered from `n1`.
@@ -277,14 +287,20 @@ pub struct State {
     me: u16,
     // Commander state.
     last_issued: u64,
+    /// The orders whose rounds have not ended, by order number.
     in_progress: BTreeMap<u64, IssuedOrder>,
     /// The pending disk write of each order that has been issued, but not yet sent.
     unsent: VecDeque<WriteId>,
+    /// Client writes that are queued until the commander can issue another order.
     waiting: VecDeque<(CallId, Order)>,
+    /// The most recently completed requests, packed by `CallId::key`.
     completed_requests: VecDeque<u64>,
     // Lieutenant state.
+    /// The versions received so far of each undecided order, by order number.
     received_orders: BTreeMap<u64, ReceivedOrders>,
+    /// The numbers of the finished orders above `done_up_to`.
     finished_slots: BTreeSet<u64>,
+    /// All orders up to this number are finished.
     done_up_to: u64,
     /// Whether this lieutenant has just restarted. It then skips the orders that it learns of,
     /// because it may have missed some of their messages.
@@ -296,7 +312,7 @@ pub struct State {
     store: OrdMap<u64, u64>,
     obeyed_count: u64,
     recent_orders: VecDeque<LogLine>,
-    last_hearing: diagram::LastHearing,
+    decided_orders: DecidedOrders,
 }
 
 /// A recently decided order and its sequence number, kept for display. `None` means "retreat".
@@ -327,6 +343,21 @@ impl Generals {
     /// Returns the commander's node number.
     fn commander(&self) -> u16 {
         self.spec.commander.node().unwrap_or(1)
+    }
+
+    /// Returns the shortest path on which an order can arrive from `sender`: straight from the
+    /// commander, or relayed once by a lieutenant.
+    fn shortest_path(&self, sender: u16) -> Path {
+        let commander = self.commander();
+        if sender == commander {
+            Path::from_slice(&[commander])
+        } else {
+            Path::from_slice(&[commander, sender])
+        }
+    }
+
+    fn viewpoint(&self, me: u16) -> Viewpoint {
+        Viewpoint { me, nodes: self.nodes, depth: self.depth() }
     }
 
     fn role(&self, me: u16) -> Role {
@@ -366,7 +397,7 @@ impl Protocol for Generals {
             store: OrdMap::new(),
             obeyed_count: 0,
             recent_orders: VecDeque::new(),
-            last_hearing: diagram::LastHearing::default(),
+            decided_orders: DecidedOrders::default(),
         };
         if state.has_just_restarted {
             out.arm(Timer::Rejoin, self.order_duration());
@@ -392,21 +423,22 @@ impl Protocol for Generals {
         if !state.waiting.is_empty() && state.in_progress.is_empty() && state.unsent.is_empty() {
             return Some("a queued order waits for a round timer or a disk write");
         }
-        let mut open = state.received_orders.iter();
-        let is_over = |(slot, received): (&u64, &ReceivedOrders)| {
-            state.is_done(*slot) || received.round > self.depth() + 1
-        };
-        open.any(is_over).then_some("an open order is unfinished and within its m + 1 rounds")
+        for (slot, received) in &state.received_orders {
+            if state.is_done(*slot) || received.round > self.depth() + 1 {
+                return Some("an open order is unfinished and within its m + 1 rounds");
+            }
+        }
+        None
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
         let commander = self.commander();
+        let open_orders = state.in_progress.len() + state.received_orders.len();
         NodeStatus {
             role: self.role(state.me),
             epoch: 0,
-            leader: Some(Address::Node(commander)).filter(|_| state.me != commander),
-            length: state.obeyed_count
-                + (state.in_progress.len() + state.received_orders.len()) as u64,
+            leader: (state.me != commander).then_some(Address::Node(commander)),
+            length: state.obeyed_count + open_orders as u64,
             decided: state.obeyed_count,
         }
     }
@@ -425,9 +457,11 @@ impl Protocol for Generals {
         if state.has_just_restarted {
             lines.push(("skipping", "orders that began before it restarted".to_owned()));
         }
-        if let Some((slot, hearing)) = state.received_orders.last_key_value() {
-            lines.push(("deciding", format!("order {slot}, in round {}", hearing.round)));
-            lines.extend(hearing.describe_values(RECEIVED_ROWS_MAX).map(|text| ("received", text)));
+        if let Some((slot, received)) = state.received_orders.last_key_value() {
+            lines.push(("deciding", format!("order {slot}, in round {}", received.round)));
+            for text in received.describe_values(RECEIVED_ROWS_MAX) {
+                lines.push(("received", text));
+            }
         }
         let skipped = state.recent_orders.len().saturating_sub(rows);
         let log = state.recent_orders.iter().skip(skipped).map(LogLine::log_row).collect();
@@ -450,8 +484,10 @@ impl Protocol for Generals {
         // Offer the `signatures` toggle only if the settings stay valid with signatures off. The
         // unsigned algorithm sends far more messages, and may exceed `MESSAGES_MAX`.
         let oral = GeneralsSpec { signatures: false, ..self.spec.clone() };
-        let can_toggle = oral.check(self.nodes).is_ok();
-        can_toggle.then_some(("signatures", &mut self.spec.signatures)).into_iter().collect()
+        if oral.check(self.nodes).is_err() {
+            return Vec::new();
+        }
+        vec![("signatures", &mut self.spec.signatures)]
     }
 
     /// Returns the message that a traitor sends instead of `msg`, if any. It carries the opposite
@@ -464,6 +500,8 @@ impl Protocol for Generals {
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         let truth = msg.order();
+        // `truth` and `forged` are `None` for "retreat". In contrast, an early return of `None`
+        // means that the traitor has no forgery for this message.
         let forged = match (signer.lie_kind(), truth) {
             (LieKind::Contrary | LieKind::Denial, Some(_)) => None,
             (LieKind::Contrary, None) => Some(state.forged_attack_order(msg.slot())?),
@@ -476,9 +514,9 @@ impl Protocol for Generals {
     fn flip(what: Flip<'_, Generals>, bit: u64) -> bool {
         match what {
             Flip::Msg(msg) => msg.flip_bit(bit),
+            // Corrupt the value of the lowest key, in one of its low 32 bits.
             Flip::State(state) => {
-                let Some((key, _)) = state.store.iter().next() else { return false };
-                let key = *key;
+                let Some(key) = state.store.keys().next().copied() else { return false };
                 if let Some(value) = state.store.get_mut(&key) {
                     *value ^= 1 << (bit % 32);
                 }
@@ -505,7 +543,6 @@ impl Generals {
 
 impl LogLine {
     fn log_row(&self) -> LogRow {
-        let text = self.order.map_or_else(|| "retreat".to_owned(), |order| order.to_string());
-        LogRow { slot: self.slot, epoch: 0, text, decided: true }
+        LogRow { slot: self.slot, epoch: 0, text: format_order(self.order), decided: true }
     }
 }

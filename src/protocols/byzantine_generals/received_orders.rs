@@ -1,15 +1,46 @@
 //! The values that a lieutenant received for one order, and the decision rules of OM(m) and SM(m).
+//!
+//! OM(m) uses oral (unsigned) messages and SM(m) signed ones; the parent module explains both. A
+//! value is `Some(order)` for "attack", or `None` for "retreat". Its *path* lists the generals that
+//! it passed through, starting with the commander.
+//!
+//! For example, with commander n1 and one relay round (m = 1), n2 takes the majority of these
+//! values and attacks:
+//!
+//! ```text
+//! path     value
+//! [1]      attack     from the commander
+//! [1, 3]   attack     n3 says that the commander said so
+//! [1, 4]   retreat    n4 says that the commander said so
+//! ```
+//!
+//! With m = 2, the value for `[1, 3]` is itself the majority of `[1, 3]`, `[1, 3, 4]` and so on.
 
 use std::collections::BTreeMap;
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
 
-use super::message::{Order, Path, SignedOrder};
-use crate::sim::Address;
-use crate::sim::OrderTally;
-use crate::sim::collections::Sort;
+use itertools::Itertools;
+
+use super::message::{Order, Path, SignedOrder, signed_content};
+use crate::sim::{Address, OrderTally};
 
 /// Maximum number of different signed orders with the same sequence number that a lieutenant keeps
 /// and relays. Two are enough to prove that the commander is a traitor.
 const SIGNED_MAX: usize = 2;
+/// Number of decided orders whose values a lieutenant keeps for display. Orders overlap, so the
+/// next ones may be decided while one is still being shown.
+pub(super) const DECIDED_ORDERS_KEPT: u64 = 4;
+
+/// The lieutenant that takes a majority, and the parameters of OM(m).
+#[derive(Clone, Copy)]
+pub(super) struct Viewpoint {
+    pub me: u16,
+    /// Number of generals, including the commander.
+    pub nodes: u16,
+    /// Number of relay rounds, m.
+    pub depth: u16,
+}
 
 /// The versions of one order that a lieutenant has received, directly from the commander or relayed
 /// by other lieutenants.
@@ -40,8 +71,8 @@ impl ReceivedOrders {
     /// Records a signed order, unless it is a duplicate or `SIGNED_MAX` orders are already
     /// recorded. Returns whether it was recorded.
     pub(super) fn record_signed(&mut self, signed_order: &SignedOrder) -> bool {
-        let known = self.signed.iter().any(|other| other.value() == signed_order.value());
-        let is_new = !known && self.signed.len() < SIGNED_MAX;
+        let is_known = self.signed.iter().any(|other| other.value() == signed_order.value());
+        let is_new = !is_known && self.signed.len() < SIGNED_MAX;
         if is_new {
             self.signed.push(*signed_order);
         }
@@ -58,9 +89,14 @@ impl ReceivedOrders {
         self.oral.contains_key(path)
     }
 
+    /// Returns whether a message has arrived on `path`, and says "retreat".
+    pub(super) fn is_retreat(&self, path: &[u16]) -> bool {
+        self.oral.get(path).is_some_and(Option::is_none)
+    }
+
     /// Lists the different orders that the commander has signed.
     pub(super) fn signed(&self) -> impl Iterator<Item = Option<Order>> {
-        self.signed.iter().map(|order| order.value().1)
+        self.signed.iter().map(signed_content)
     }
 
     /// Counts the oral messages recorded so far by what they say.
@@ -73,32 +109,29 @@ impl ReceivedOrders {
         self.oral.len()
     }
 
-    /// Returns the order that general `me` concludes was sent by the last general on `path`. It is
-    /// computed by the recursive majority vote of the oral-message algorithm, OM(m). If `path`
-    /// holds only the commander, the result is the order that `me` obeys. `depth` is the total
-    /// number of relay rounds.
-    pub(super) fn majority_order(&self, path: &Path, shape: (u16, u16, u16)) -> Option<Order> {
-        if path.len() > usize::from(shape.2) {
+    /// Returns the order that a lieutenant concludes was sent by the last general on `path`. It is
+    /// computed by the recursive majority vote of OM(m). If `path` holds only the commander, the
+    /// result is the order that the lieutenant obeys.
+    pub(super) fn majority_order(&self, path: &Path, viewpoint: Viewpoint) -> Option<Order> {
+        if path.len() > usize::from(viewpoint.depth) {
             return self.oral_order(path); // OM(0): use the value that was received.
         }
-        majority(&self.values(path, shape))
+        majority(&self.values(path, viewpoint))
     }
 
     /// Lists the values of which `majority_order` takes the majority: the one received on `path`, and
-    /// then one for each other lieutenant.
-    pub(super) fn values(
-        &self,
-        path: &Path,
-        shape @ (me, nodes, depth): (u16, u16, u16),
-    ) -> Vec<Option<Order>> {
-        let relays = path.len() <= usize::from(depth);
-        let others = (1..=nodes).filter(|node| relays && *node != me && !path.contains(node));
+    /// then one for each other lieutenant that was to relay it.
+    pub(super) fn values(&self, path: &Path, viewpoint: Viewpoint) -> Vec<Option<Order>> {
+        let Viewpoint { me, nodes, depth } = viewpoint;
         let mut values = vec![self.oral_order(path)];
-        values.extend(others.map(|other| {
-            let mut path = path.clone();
-            path.push(other);
-            self.majority_order(&path, shape)
-        }));
+        if path.len() > usize::from(depth) {
+            return values;
+        }
+        for relayer in (1..=nodes).filter(|node| *node != me && !path.contains(node)) {
+            let mut longer_path = path.clone();
+            longer_path.push(relayer);
+            values.push(self.majority_order(&longer_path, viewpoint));
+        }
         values
     }
 
@@ -106,7 +139,7 @@ impl ReceivedOrders {
     /// exactly one, and otherwise "retreat".
     pub(super) fn choice(&self) -> Option<Order> {
         match self.signed.as_slice() {
-            [one] => one.value().1,
+            [only] => signed_content(only),
             _ => None,
         }
     }
@@ -119,35 +152,84 @@ impl ReceivedOrders {
 
     /// Formats up to `limit` received orders for display, shortest relay path first.
     pub(super) fn describe_values(&self, limit: usize) -> impl Iterator<Item = String> + '_ {
-        let mut oral: Vec<_> = self.oral.iter().collect();
-        oral.order_by_key(|(path, _)| path.len());
-        let oral = oral.into_iter().map(|(path, order)| {
-            let names: Vec<String> =
-                path.iter().rev().map(|node| Address::Node(*node).to_string()).collect();
-            format!("{}: {}", names.join(" via "), format_order(*order))
+        let by_path_length = self.oral.iter().sorted_by_key(|(path, _)| path.len());
+        let oral = by_path_length.map(|(path, order)| {
+            let senders = path.iter().rev().map(|node| Address::Node(*node)).join(" via ");
+            format!("{senders}: {}", format_order(*order))
         });
-        let signed = self.signed.iter().map(|signed_order| {
-            let signed = format_order(signed_order.value().1);
-            format!("signed by {}: {signed}", signed_order.signer())
+        let signed = self.signed.iter().map(|order| {
+            format!("signed by {}: {}", order.signer(), format_order(signed_content(order)))
         });
         oral.chain(signed).take(limit)
     }
 }
 
+/// Counts the attacks and the retreats among `values`.
 pub(super) fn tally<'a>(values: impl ExactSizeIterator<Item = &'a Option<Order>>) -> OrderTally {
-    let (all, attacks) = (values.len(), values.flatten().count());
-    OrderTally { attacks: attacks as u16, retreats: (all - attacks) as u16 }
+    let total = values.len();
+    let attacks = values.flatten().count();
+    OrderTally { attacks: attacks as u16, retreats: (total - attacks) as u16 }
 }
 
-fn format_order(order: Option<Order>) -> String {
+pub(super) fn format_order(order: Option<Order>) -> String {
     order.map_or_else(|| "retreat".to_owned(), |order| order.to_string())
 }
 
 /// Returns the strict majority value, or "retreat" if there is none.
 pub fn majority(values: &[Option<Order>]) -> Option<Order> {
     let candidate = values.iter().find(|value| {
-        let same = values.iter().filter(|other| other == value).count();
-        same * 2 > values.len()
+        let votes = values.iter().filter(|other| other == value).count();
+        votes * 2 > values.len()
     });
     candidate.copied().flatten()
+}
+
+/// The values that a lieutenant had received for its last decisions, in a ring buffer that is
+/// indexed by the order's sequence number (slot).
+///
+/// Only the diagram reads them, and they have no effect on the lieutenant's behaviour. `PartialEq`
+/// and `Hash` therefore ignore them, so that two states that differ only here count as the same.
+#[derive(Clone, Debug, Default)]
+pub(super) struct DecidedOrders([Option<Arc<DecidedOrder>>; DECIDED_ORDERS_KEPT as usize]);
+
+#[derive(Debug)]
+struct DecidedOrder {
+    slot: u64,
+    received: ReceivedOrders,
+}
+
+impl DecidedOrders {
+    /// Stores an order's values, unless that would replace those of a later order. Orders can be
+    /// decided out of turn.
+    pub fn insert(&mut self, slot: u64, received: ReceivedOrders) {
+        let entry = &mut self.0[DecidedOrders::index(slot)];
+        if entry.as_ref().is_none_or(|previous| previous.slot <= slot) {
+            *entry = Some(Arc::new(DecidedOrder { slot, received }));
+        }
+    }
+
+    pub fn get(&self, slot: u64) -> Option<&ReceivedOrders> {
+        let order = self.0[DecidedOrders::index(slot)].as_ref()?;
+        (order.slot == slot).then_some(&order.received)
+    }
+
+    pub fn last_slot(&self) -> Option<u64> {
+        self.0.iter().flatten().map(|order| order.slot).max()
+    }
+
+    fn index(slot: u64) -> usize {
+        (slot % DECIDED_ORDERS_KEPT) as usize
+    }
+}
+
+impl PartialEq for DecidedOrders {
+    fn eq(&self, _: &DecidedOrders) -> bool {
+        true
+    }
+}
+
+impl Eq for DecidedOrders {}
+
+impl Hash for DecidedOrders {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
 }

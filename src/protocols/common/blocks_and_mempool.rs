@@ -2,6 +2,11 @@
 //!
 //! Each block includes its parent's hash, so agreement on a block implies agreement on all its
 //! ancestors. Non-goals: the consensus protocol itself.
+//!
+//! A request waits in each replica's [`Pool`] until a proposer puts it into a [`Block`]. Once the
+//! block is committed, a replica executes it on its `Store`, and then calls [`Pool::settle`] to
+//! remove its requests. The store remembers the outcomes of recent requests only. A request is *too
+//! old* if it precedes those, and is then never executed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,16 +26,22 @@ pub const REQUESTS_MAX: usize = 64;
 /// requests are dropped, and their clients retry.
 pub const POOL_MAX: usize = 4_096;
 
+/// Returns a request's ID: its client, serial number and attempt.
+fn request_id(request: &Request) -> CallId {
+    let (call, _) = request.value();
+    *call
+}
+
 /// Returns whether a request is signed by the client that it names.
 pub fn is_genuine(request: &Request) -> bool {
-    let client = request.value().0.client;
+    let client = request_id(request).client;
     request.signer() == client && !client.is_node()
 }
 
 /// Sort key for requests in a pool or block. Ordering by serial number first keeps each client's
 /// requests in order and interleaves clients fairly.
 fn sort_key(request: &Request) -> (u32, Address) {
-    let call = request.value().0;
+    let call = request_id(request);
     (call.serial, call.client)
 }
 
@@ -41,6 +52,11 @@ pub const fn quorum(nodes: u16) -> u16 {
 
 /// Returns the number of Byzantine nodes tolerated: fewer than a third of `nodes`.
 pub const fn bears(nodes: u16) -> u16 {
+    faults_tolerated(nodes)
+}
+
+/// Same as [`bears`], which keeps its name because it is part of the stable API.
+pub(crate) const fn faults_tolerated(nodes: u16) -> u16 {
     nodes.saturating_sub(1) / 3
 }
 
@@ -65,10 +81,15 @@ impl Pool {
         self.0.is_empty()
     }
 
-    /// Returns up to `REQUESTS_MAX` requests for the next block. Skips a request if `taken` returns
-    /// `true` for it, meaning that it has already been proposed.
-    pub fn next(&self, taken: impl Fn(&Request) -> bool) -> Arc<[Request]> {
-        self.0.values().filter(|request| !taken(request)).take(REQUESTS_MAX).copied().collect()
+    /// Returns up to `REQUESTS_MAX` requests for the next block. Skips those that have already
+    /// been proposed.
+    pub fn next(&self, is_proposed: impl Fn(&Request) -> bool) -> Arc<[Request]> {
+        self.0
+            .values()
+            .filter(|request| !is_proposed(request))
+            .take(REQUESTS_MAX)
+            .copied()
+            .collect()
     }
 
     /// Like `next`, but also skips the requests that are too old for `store`. One of them would make
@@ -76,9 +97,9 @@ impl Pool {
     pub(crate) fn next_unapplied(
         &self,
         store: &Store,
-        taken: impl Fn(&Request) -> bool,
+        is_proposed: impl Fn(&Request) -> bool,
     ) -> Arc<[Request]> {
-        self.next(|request| taken(request) || store.known(request.value().0).is_some())
+        self.next(|request| is_proposed(request) || store.known(request_id(request)).is_some())
     }
 
     /// Removes the requests of the executed `block` from the pool. Also removes requests that are
@@ -90,7 +111,7 @@ impl Pool {
         // Also drop requests that the store would refuse as already applied or too old. The pool is
         // sorted oldest first, so stop at the first request that the store would still apply.
         while let Some(first) = self.0.first_entry() {
-            if store.known(first.get().value().0).is_none() {
+            if store.known(request_id(first.get())).is_none() {
                 return;
             }
             first.remove();
@@ -141,6 +162,7 @@ impl Block {
             let (call, op) = request.value();
             hash = mix(hash ^ mix(call.key() ^ Slot::content_of(*op)));
         }
+        // The hash 0 is reserved for `BlockId::GENESIS`.
         Arc::new(Block { id: BlockId(hash.max(1)), height, parent, salt, requests })
     }
 
@@ -149,6 +171,7 @@ impl Block {
         self.id
     }
 
+    /// Returns the key under which the UI gives this block a display name.
     pub(crate) fn item(&self) -> Item {
         Item::Block { hash: self.id.0, height: self.height }
     }
@@ -170,11 +193,11 @@ impl Block {
     /// Returns whether a replica with this store may vote for the block. It must contain 1 to
     /// `REQUESTS_MAX` requests in sorted order, each signed by its client and not yet executed.
     pub fn is_valid(&self, store: &Store) -> bool {
-        let ordered = self.requests.is_sorted_by(|a, b| sort_key(a) < sort_key(b));
-        let count = self.requests.len();
-        let fresh =
-            |request: &Request| is_genuine(request) && store.known(request.value().0).is_none();
-        ordered && (1..=REQUESTS_MAX).contains(&count) && self.requests.iter().all(fresh)
+        let is_sorted = self.requests.is_sorted_by(|a, b| sort_key(a) < sort_key(b));
+        let has_valid_size = (1..=REQUESTS_MAX).contains(&self.requests.len());
+        let is_executable =
+            |request: &Request| is_genuine(request) && store.known(request_id(request)).is_none();
+        is_sorted && has_valid_size && self.requests.iter().all(is_executable)
     }
 
     /// Returns whether the block contains `request`.
@@ -184,20 +207,24 @@ impl Block {
 
     /// Creates a conflicting block with the same height and parent, for equivocation.
     pub fn contrary(&self) -> Arc<Block> {
-        let fewer = self.requests.len().saturating_sub(1).max(1).min(self.requests.len());
-        let requests = self.requests[..fewer].iter().copied().collect();
+        // Drop the last request, unless that would leave the block empty and therefore invalid.
+        // The inverted salt changes the hash in either case.
+        let requests = match self.requests() {
+            [others @ .., _] if !others.is_empty() => Arc::from(others),
+            all => Arc::from(all),
+        };
         Block::new(self.height, self.parent, !self.salt, requests)
     }
 
     /// Creates an invalid block for a Byzantine proposer that replays old requests. It has this
-    /// block's height and parent, but its requests are copied from the block `of`.
-    pub fn replayed(&self, of: &Block) -> Arc<Block> {
-        Block::new(self.height, self.parent, !self.salt, Arc::clone(&of.requests))
+    /// block's height and parent, but its requests are copied from `old_block`.
+    pub fn replayed(&self, old_block: &Block) -> Arc<Block> {
+        Block::new(self.height, self.parent, !self.salt, Arc::clone(&old_block.requests))
     }
 
     /// Returns a corrupted copy of this block, with a different hash. Simulates a bit flip on disk.
     pub fn flipped(&self, bit: u64) -> Arc<Block> {
-        let salt = self.salt ^ 1 << (bit % 64);
+        let salt = self.salt ^ (1 << (bit % 64));
         Block::new(self.height, self.parent, salt, Arc::clone(&self.requests))
     }
 
@@ -208,14 +235,14 @@ impl Block {
         Slot { epoch: self.height, value: call.key(), content: self.id.0 }
     }
 
-    /// Applies the requests in order and calls `done` with each result.
-    pub fn execute(&self, store: &mut Store, mut done: impl FnMut(CallId, Applied)) {
+    /// Applies the requests in order and calls `on_applied` with each result.
+    pub fn execute(&self, store: &mut Store, mut on_applied: impl FnMut(CallId, Applied)) {
         for request in &*self.requests {
             let (call, op) = *request.value();
             // Always deduplicate (`once: true`). A signed request authorizes one execution, so a
             // retried or replayed copy must not be executed again.
             let applied = store.apply(&Command { call, op, once: true });
-            done(call, applied);
+            on_applied(call, applied);
         }
     }
 }

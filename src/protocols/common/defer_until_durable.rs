@@ -1,7 +1,10 @@
 //! Protocol events that are deferred until a disk write is durable.
 //!
 //! A vote that is lost in a crash before it is sent never took effect. Votes are therefore reported
-//! to the oracles only once they are durable, which is also when they are sent.
+//! to the oracles (the property checkers) only once they are durable, which is also when they are
+//! sent.
+//!
+//! A node queues an event with `once`, and calls `say` whenever a disk write completes.
 
 use std::collections::VecDeque;
 
@@ -13,33 +16,37 @@ use crate::sim::{Outbox, Protocol, ProtocolEvent, WriteId};
 /// disk write is durable. A crash discards the queued events.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct DeferredEvents {
+    /// The events, oldest first, each with the disk write that it waits for.
     waiting: VecDeque<(WriteId, ProtocolEvent)>,
 }
 
 impl DeferredEvents {
-    /// Holds back the trace event `note` until the disk write `write_id` is durable.
-    pub fn once(&mut self, write_id: WriteId, note: ProtocolEvent) {
-        self.waiting.push_back((write_id, note));
+    /// Holds back `event` until the disk write `write_id` is durable.
+    pub fn once(&mut self, write_id: WriteId, event: ProtocolEvent) {
+        self.waiting.push_back((write_id, event));
     }
 
-    /// Returns whether `note` is still held back.
-    pub(crate) fn holds(&self, note: &ProtocolEvent) -> bool {
-        self.waiting.iter().any(|(_, it)| it == note)
+    /// Returns whether `event` is still held back.
+    pub(crate) fn contains(&self, event: &ProtocolEvent) -> bool {
+        self.waiting.iter().any(|(_, deferred)| deferred == event)
     }
 
-    /// Emits the transaction outcomes that wait for a write up to `write_id`.
+    /// Emits the commits and aborts that were waiting for a write up to `write_id`. Called after a
+    /// restart, on the queue that the node had when it crashed: the disk may have kept a write
+    /// whose completion the node never saw, and that outcome has then taken effect.
     pub(crate) fn note_outcomes<P: Protocol>(&self, write_id: WriteId, out: &mut Outbox<P>) {
-        for (after, note) in &self.waiting {
-            if *after <= write_id && matches!(note, ProtocolEvent::TransactionEnded { .. }) {
-                out.note(note.clone());
+        for (awaited, event) in &self.waiting {
+            if *awaited <= write_id && matches!(event, ProtocolEvent::TransactionEnded { .. }) {
+                out.note(event.clone());
             }
         }
     }
 
     /// Emits the events for all writes up to and including `write_id`.
     pub fn say<P: Protocol>(&mut self, write_id: WriteId, out: &mut Outbox<P>) {
-        while let Some((_, note)) = self.waiting.pop_front_if(|(after, _)| *after <= write_id) {
-            out.note(note);
+        while let Some((_, event)) = self.waiting.pop_front_if(|(awaited, _)| *awaited <= write_id)
+        {
+            out.note(event);
         }
     }
 }

@@ -1,6 +1,29 @@
-//! The plain data with which a protocol shows its own idea, such as votes, versions or a curve.
+//! The plain data with which a protocol shows its state, such as a table of votes or a curve.
 //!
-//! Each protocol builds a [`Diagram`] in the `diagram.rs` of its folder. Shared widgets draw it.
+//! Each protocol reads a [`Moment`] of the run and builds a [`Diagram`] in the `diagram.rs` of its
+//! folder. Shared widgets draw it. For Paxos, the parts are roughly:
+//!
+//! ```text
+//! Ballots and values                       title
+//!      promised  accepted  learned         body: a `Table` of `Column`s and `Cell`s
+//! n1   4         A in 4    A
+//! n2   4         A in 4    –
+//! A is chosen.                             caption
+//! A proposer needs 2 promises. ...         rule
+//! ```
+//!
+//! The screen also has a *card* for each node: a box with up to three [`Fact`]s, such as `executed
+//! 37`. Written values are shown by name: some get letters (`A`, `B`), and the others get generated
+//! names.
+//!
+//! The *followed* topic is the request, election or other activity that the screen is showing. A
+//! *lesson* is a scripted run with explanatory text. Its *claims* are statements about cells, which
+//! are checked against the diagram. Lesson files of earlier releases must stay valid, so columns
+//! also know the names that they used to show.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
 
 use super::topic::{Followed, Topic};
 use crate::english;
@@ -8,6 +31,7 @@ use crate::sim::kernel::node_states::NodeStates;
 use crate::sim::names::{self, RunNames};
 use crate::sim::{
     Address, EventId, EventKind, Instant, NodeSnapshot, Op, ProcessState, Protocol, Record, Sim,
+    Span,
 };
 
 /// Maximum number of nodes that get a row in a table.
@@ -22,7 +46,7 @@ const FACT_WIDTHS: [usize; 3] = [13, 16, 16];
 pub(crate) const CARD_KEY: u64 = 1;
 /// Number of points of a curve. No plot is wider.
 pub(crate) const POINTS: u64 = 200;
-/// The value of a node that has no such thing yet.
+/// The text of a cell that has no value yet.
 pub(crate) const NONE: &str = "–";
 
 #[derive(Clone, Debug, PartialEq)]
@@ -34,21 +58,23 @@ pub(crate) struct Diagram {
     pub caption: String,
     /// The rule of the protocol that a reader needs to understand the body.
     pub rule: String,
-    /// The facts about each of the first nodes.
+    /// The facts on each node's card, for the first `ROWS_MAX` nodes.
     pub cards: Vec<Vec<Fact>>,
-    /// What it is about, unless that is the whole cluster. It is the followed topic for as long as
-    /// the nodes remember that.
+    /// What the diagram is about, or `None` for the whole cluster. This is the followed topic for
+    /// as long as the nodes still have state about it.
     pub topic: Option<Topic>,
+    /// How far each node lags, if the protocol reports that.
     pub frontier: Option<Frontier>,
 }
 
-/// How far the foremost nodes are, so that a card is not read as if its node were there too.
+/// How far each node is behind the most advanced ones, so that its card can say that it lags.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Frontier {
     /// The node with the latest turn to propose, if the nodes take turns.
     pub proposer: Option<Address>,
-    /// By how much each node lags, and the name of one such thing.
+    /// By how many units each node lags.
     pub lags: Vec<u64>,
+    /// What `lags` counts, as a singular noun.
     pub unit: &'static str,
 }
 
@@ -57,13 +83,14 @@ pub(crate) struct Frontier {
 pub(crate) struct Fact {
     pub label: String,
     pub value: Cell,
-    /// Whether it is an aside that shows a name such as `5b`, which a lesson does not explain.
-    pub is_coded: bool,
+    /// Whether the value has a generated name instead of a letter. Lessons do not explain such
+    /// names, so they hide the fact.
+    pub has_generated_name: bool,
 }
 
 impl Fact {
     pub fn new(label: impl Into<String>, value: Cell) -> Fact {
-        Fact { label: label.into(), value, is_coded: false }
+        Fact { label: label.into(), value, has_generated_name: false }
     }
 
     /// Creates a fact that says `none` if there is no value.
@@ -72,7 +99,7 @@ impl Fact {
     }
 
     /// Drops the label if a corrupted value or a large number leaves no room for it.
-    fn within(mut self, width: usize) -> Fact {
+    fn fitted_to(mut self, width: usize) -> Fact {
         if let Cell::Text(_, text) = &self.value
             && self.label.len() + 1 + text.chars().count() > width
         {
@@ -83,17 +110,24 @@ impl Fact {
 }
 
 impl Diagram {
-    /// Lists what a node's card says, with the most telling fact first.
+    /// Lists the facts on a node's card, the most important first.
     pub fn facts(&self, node: Address) -> Vec<Fact> {
-        let facts = self.cards.get(node.index()).filter(|_| node.is_node()).into_iter().flatten();
-        facts.zip(FACT_WIDTHS).map(|(fact, width)| fact.clone().within(width)).collect()
+        if !node.is_node() {
+            return Vec::new();
+        }
+        let Some(card) = self.cards.get(node.index()) else { return Vec::new() };
+        card.iter().zip(FACT_WIDTHS).map(|(fact, width)| fact.clone().fitted_to(width)).collect()
     }
 
+    /// Removes the table's last column if the cards show the same values.
     pub fn without_card_columns(mut self) -> Diagram {
         if let Body::Table(Table { columns, rows }) = &mut self.body
-            && columns.pop_if(|it| it.is_on_card).is_some()
+            && columns.last().is_some_and(|column| column.is_on_card)
         {
-            rows.iter_mut().for_each(|(_, cells)| cells.truncate(columns.len()));
+            columns.pop();
+            for (_, cells) in rows {
+                cells.truncate(columns.len());
+            }
         }
         self
     }
@@ -103,8 +137,8 @@ impl Diagram {
 pub(crate) enum Body {
     Table(Table),
     Curve(Curve),
-    /// One mark for each node of a large cluster, or `None` if it keeps its usual mark.
-    /// The pair are the nodes whose exchange the caption describes.
+    /// One mark for each node of a large cluster, or `None` if the node keeps its usual mark. The
+    /// second field holds the two nodes whose exchange of messages the caption describes.
     Marks(Vec<Option<Mark>>, Option<[Address; 2]>),
 }
 
@@ -121,14 +155,21 @@ pub(crate) struct Column {
     pub width: usize,
     /// Whether a narrow screen may leave the column out.
     pub is_optional: bool,
-    /// The forms that its values can have, besides `NONE`, so that a lesson's claim about any other
-    /// can be refused. `#` is a whole number or a number of votes, `@` is a letter, and `$` is
-    /// the name of a value.
+    /// Patterns for the values that the column can show, besides `NONE`. A lesson's claim that
+    /// matches none of them is rejected. `#` is a whole number or a number of votes, `@` is a
+    /// letter, and `$` is the name of a value.
     pub forms: &'static [&'static str],
     /// Whether only lessons show the column, because cards show the same. It must be the last one.
     pub is_on_card: bool,
-    /// Each name in the column, with what it was up to 0.4.0. Stored lessons may claim the latter.
-    pub former_names: Vec<(String, String)>,
+    /// Each name in the column, with the name that it had up to release 0.4.0.
+    pub former_names: Vec<Rename>,
+}
+
+/// The current and former names of a value in a column.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Rename {
+    pub current: String,
+    pub former: String,
 }
 
 impl Column {
@@ -147,31 +188,35 @@ impl Column {
         Column { is_optional: true, ..Column::new(heading, width) }
     }
 
+    /// Sets the patterns for the values that the column can show.
     pub fn showing(self, forms: &'static [&'static str]) -> Column {
         Column { forms, ..self }
     }
 
-    /// Notes that the names used to be `A`, `B` and so on after `prefix`, in their order here.
+    /// Records that the distinct `names` used to be shown, in this order, as `prefix` followed by
+    /// `A`, `B` and so on.
     pub fn formerly_lettered(
         mut self,
         prefix: &str,
         names: impl Iterator<Item = String>,
     ) -> Column {
         for name in names {
-            let letter = ('A'..='Z').nth(self.former_names.len()).unwrap_or('?');
-            if self.former_names.iter().all(|known| known.0 != name) {
-                self.former_names.push((name, format!("{prefix}{letter}")));
+            if self.former_names.iter().any(|known| known.current == name) {
+                continue;
             }
+            let letter = ('A'..='Z').nth(self.former_names.len()).unwrap_or('?');
+            self.former_names.push(Rename { current: name, former: format!("{prefix}{letter}") });
         }
         self
     }
 
-    /// Returns what a cell said up to 0.4.0, if that differs.
+    /// Returns the text that a cell had up to 0.4.0, if that differs. The name is its first word.
     pub fn former_text(&self, cell: &Cell) -> Option<String> {
         let Cell::Text(_, text) = cell else { return None };
-        let (name, rest) = text.split_at(text.find(' ').unwrap_or(text.len()));
-        let (_, former) = self.former_names.iter().find(|it| it.0 == name && it.1 != name)?;
-        Some(format!("{former}{rest}"))
+        let (name, suffix) = text.split_at(text.find(' ').unwrap_or(text.len()));
+        let Rename { former, .. } =
+            self.former_names.iter().find(|known| known.current == name && known.former != name)?;
+        Some(format!("{former}{suffix}"))
     }
 }
 
@@ -186,9 +231,31 @@ pub(crate) enum Cell {
     },
     /// The part of a period that is left, in percent.
     Remaining(u64),
-    /// A log's entries, oldest first, each with whether it is known to be committed. That is `None`
-    /// for an entry that only other nodes have. The texts are padded, so that the logs line up.
-    Log(Vec<(String, Option<bool>)>),
+    /// A log's entries, oldest first. The texts are padded, so that the logs line up.
+    Log(Vec<LogSlot>),
+}
+
+/// An entry of a node's log, as a diagram labels it.
+pub(crate) struct LogEntry {
+    pub text: String,
+    pub is_committed: bool,
+}
+
+/// One position in a [`Cell::Log`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LogSlot {
+    pub text: String,
+    pub status: SlotStatus,
+}
+
+/// What a node has at one position of its log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SlotStatus {
+    /// Only other nodes have an entry here.
+    Missing,
+    /// The node does not know its entry to be committed.
+    Uncommitted,
+    Committed,
 }
 
 impl Cell {
@@ -203,27 +270,46 @@ impl Cell {
         Cell::Text(tone, text.to_string())
     }
 
-    /// Creates the cell of a node that has no such thing yet.
+    /// Creates a cell that has no value yet.
     pub fn none() -> Cell {
         Cell::of(Tone::Muted, NONE)
     }
 
-    /// Lines up the logs of all nodes. An entry is its text, and whether it is committed.
-    pub fn logs(logs: &[Vec<Option<(String, bool)>>]) -> Vec<Cell> {
-        let width = |place: usize| {
-            let texts = logs.iter().filter_map(|log| log.get(place)?.as_ref());
-            texts.map(|(text, _)| text.chars().count() + 1).max().unwrap_or(0).max(2)
-        };
-        let entry = |(place, entry): (usize, &Option<(String, bool)>)| {
-            let text = entry.as_ref().map_or("", |it| &it.0);
-            (format!("{text:<0$}", width(place)), entry.as_ref().map(|it| it.1))
-        };
-        logs.iter().map(|log| Cell::Log(log.iter().enumerate().map(entry).collect())).collect()
+    /// Creates a cell for each node's log, with the entries padded so that the logs line up. An
+    /// entry is `None` if the node lacks it.
+    pub fn logs(logs: &[Vec<Option<LogEntry>>]) -> Vec<Cell> {
+        let mut cells = Vec::new();
+        for log in logs {
+            let mut padded = Vec::new();
+            for (index, entry) in log.iter().enumerate() {
+                let width = entry_width(logs, index);
+                padded.push(match entry {
+                    Some(LogEntry { text, is_committed }) => {
+                        let status = if *is_committed {
+                            SlotStatus::Committed
+                        } else {
+                            SlotStatus::Uncommitted
+                        };
+                        LogSlot { text: format!("{text:<width$}"), status }
+                    }
+                    None => LogSlot { text: " ".repeat(width), status: SlotStatus::Missing },
+                });
+            }
+            cells.push(Cell::Log(padded));
+        }
+        cells
     }
 
     pub fn votes(have: impl Into<usize>, needed: impl Into<usize>) -> Cell {
         Cell::Votes { have: have.into(), needed: needed.into(), label: String::new() }
     }
+}
+
+/// Returns the width of the widest entry at `index` of any log, with a space after it.
+fn entry_width(logs: &[Vec<Option<LogEntry>>], index: usize) -> usize {
+    let entries = logs.iter().filter_map(|log| log.get(index)?.as_ref());
+    let widest = entries.map(|entry| entry.text.chars().count()).max().unwrap_or(0);
+    widest.max(1) + 1
 }
 
 /// How a text is emphasised. The text alone must carry the meaning.
@@ -235,12 +321,13 @@ pub(crate) enum Tone {
     Bad,
 }
 
+/// The symbol for one node in the grid of a large cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Mark {
     pub tone: Tone,
     pub glyph: char,
     /// The legend's text, which follows a number of nodes.
-    pub means: &'static str,
+    pub legend: &'static str,
 }
 
 /// A function of time, from 0 to `end`.
@@ -255,11 +342,12 @@ pub(crate) struct Curve {
     pub threshold: Option<f64>,
     /// What the horizontal axis measures.
     pub axis: &'static str,
-    pub end: crate::sim::Span,
+    pub end: Span,
+    /// Set if the curve shows a failure detector's suspicion level.
     pub detector: Option<Detection>,
     /// A mark for each node, if the curve counts nodes.
     pub marks: Vec<Option<Mark>>,
-    /// Set if what it counts is the spread of a value that no client wrote.
+    /// Set if the curve shows the spread of a value that no client wrote.
     pub false_value: Option<FalseValue>,
 }
 
@@ -269,27 +357,37 @@ pub(crate) enum FalseValue {
     Corrupt,
 }
 
-/// What a failure detector makes of the present silence.
+/// The state of the failure detector with which `observer` monitors `subject`. The *silence* is the
+/// time since the last heartbeat.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Detection {
     pub observer: Address,
     pub subject: Address,
     /// The silence after which it suspects the subject.
-    pub timeout: crate::sim::Span,
+    pub timeout: Span,
+    /// The current suspicion level, formatted for display.
     pub phi: String,
     /// The silence so far, by the observer's own clock.
-    pub silence: crate::sim::Span,
+    pub silence: Span,
     /// The silences at which phi reaches 1, 2 and 3.
-    pub levels: [crate::sim::Span; 3],
+    pub levels: [Span; 3],
+}
+
+/// A write in a node's log.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LoggedWrite {
+    pub value: u64,
+    /// Whether the node knows that the write is committed.
+    pub is_committed: bool,
 }
 
 /// What a node has in its log and on its disk. What its protocol does not report is `None`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Storage {
-    /// The value of each write in the log, and whether the node knows that it is committed.
-    pub log: Option<Vec<(u64, bool)>>,
+    /// The writes in the log.
+    pub log: Option<Vec<LoggedWrite>>,
     /// The latest value of each key that a power loss would leave.
-    pub on_disk: Option<std::collections::BTreeMap<u64, u64>>,
+    pub on_disk: Option<BTreeMap<u64, u64>>,
     /// The vote on the disk, and its term.
     pub vote: Option<(Address, u64)>,
     /// Whether a coordinator has a commit on its disk that a participant has yet to acknowledge.
@@ -299,6 +397,7 @@ pub(crate) struct Storage {
 /// A moment of a run, as far as a diagram needs it.
 #[derive(Clone, Copy)]
 pub(crate) struct Moment<'a> {
+    /// The simulation, from which `states` reads the nodes' protocol state.
     pub world: &'a dyn Sim,
     pub now: Instant,
     pub nodes: &'a [NodeSnapshot],
@@ -306,12 +405,15 @@ pub(crate) struct Moment<'a> {
     pub is_byzantine: &'a dyn Fn(Address) -> bool,
     /// Returns whether the fault that made a node Byzantine has been healed.
     pub is_healed: &'a dyn Fn(Address) -> bool,
-    /// The node that the latest fault hit.
-    pub subject: Option<u16>,
+    /// The node of most interest, such as the one that the latest fault hit.
+    pub fault_target: Option<u16>,
     pub followed: Option<&'a Followed>,
-    /// The records that prove a violation of atomicity, while a fault is active.
-    pub split: &'a [EventId],
+    /// The records that prove that one node committed a transaction and another aborted it. Empty
+    /// in a lesson, and in a run without faults.
+    pub atomicity_evidence: &'a [EventId],
+    /// Looks up a record in the trace.
     pub record: &'a dyn Fn(EventId) -> Option<&'a Record>,
+    /// The display names of the run's values.
     pub names: RunNames<'a>,
     pub is_in_lesson: bool,
     /// Whether a fault may have flipped a bit, and the diagram is to show that.
@@ -321,58 +423,66 @@ pub(crate) struct Moment<'a> {
 }
 
 impl<'a> Moment<'a> {
+    /// Returns every node's state, or `None` if the run is not one of protocol `P`.
     pub fn states<P: Protocol>(&self) -> Option<NodeStates<'a, P>> {
         NodeStates::of(self.world)
     }
 
     pub fn topic(&self) -> Option<Topic> {
-        self.followed.map(|it| it.topic)
+        self.followed.map(|followed| followed.topic)
     }
 
-    /// Returns the number of the followed instance.
+    /// Returns the number of the followed instance of agreement, such as a ballot or a height.
     pub fn instance(&self) -> Option<u64> {
-        if let Topic::Instance(_, number) = self.topic()? { Some(number) } else { None }
+        let Topic::Instance(_, number) = self.topic()? else { return None };
+        Some(number)
     }
 
-    pub fn member(&self) -> Option<u16> {
-        if let Topic::Member(node) = self.topic()? {
-            self.all().find(|it| *it == node)
-        } else {
-            None
-        }
+    /// Returns the node whose liveness is the followed topic, if it is in the cluster.
+    pub fn followed_member(&self) -> Option<u16> {
+        let Topic::Member(member) = self.topic()? else { return None };
+        self.node_numbers().find(|node| *node == member)
     }
 
     /// Returns the followed request, with the latest record in which it was sent or arrived.
     pub fn request(&self) -> Option<(&'a Record, Op)> {
         let Topic::Request(client, serial) = self.topic()? else { return None };
-        self.recent().find_map(|record| {
-            let (from, detail) = match &record.what {
-                EventKind::Sent { detail, .. } => (record.who?, detail),
-                EventKind::Delivered { from, detail } => (*from, detail),
-                _ => return None,
+        for record in self.recent_records() {
+            let (sender, message) = match &record.what {
+                EventKind::Sent { detail, .. } => (record.who, detail),
+                EventKind::Delivered { from, detail } => (Some(*from), detail),
+                _ => continue,
             };
-            (from == client && detail.request_serial() == Some(serial)).then_some(())?;
-            Some((record, detail.asks()?))
-        })
+            if sender == Some(client)
+                && message.request_serial() == Some(serial)
+                && let Some(op) = message.asks()
+            {
+                return Some((record, op));
+            }
+        }
+        None
     }
 
-    pub fn all(&self) -> impl Iterator<Item = u16> + Clone + use<> {
+    /// Lists the numbers of all nodes.
+    pub fn node_numbers(&self) -> impl Iterator<Item = u16> + Clone + use<> {
         1..=self.nodes.len() as u16
     }
 
-    pub fn life(&self, node: u16) -> ProcessState {
+    /// Returns whether a node is up, paused or down.
+    pub fn process_state(&self, node: u16) -> ProcessState {
         self.nodes[usize::from(node - 1)].life
     }
 
     /// Lists the nodes that are neither crashed nor Byzantine.
-    pub fn correct(&self) -> impl Iterator<Item = u16> + Clone {
-        self.all().filter(|node| {
-            self.life(*node) != ProcessState::Down && !(self.is_byzantine)(Address::Node(*node))
+    pub fn correct_nodes(&self) -> impl Iterator<Item = u16> + Clone {
+        self.node_numbers().filter(|node| {
+            self.process_state(*node) != ProcessState::Down
+                && !(self.is_byzantine)(Address::Node(*node))
         })
     }
 
     /// Lists the latest trace records, newest first.
-    pub fn recent(&self) -> impl Iterator<Item = &'a Record> {
+    pub fn recent_records(&self) -> impl Iterator<Item = &'a Record> {
         self.latest(RECORDS_MAX)
     }
 
@@ -382,54 +492,63 @@ impl<'a> Moment<'a> {
         ids.map_while(|id| (self.record)(EventId(id)))
     }
 
-    /// A lesson has none, because its text describes the cards as they are.
+    /// Collects each node's lag. Returns `None` in a lesson, whose text describes the cards without
+    /// lags.
     pub fn frontier(
         &self,
         proposer: Option<u16>,
         unit: &'static str,
         lag: impl Fn(u16) -> u64,
     ) -> Option<Frontier> {
-        let lags = self.all().take(ROWS_MAX).map(lag).collect();
-        (!self.is_in_lesson).then_some(Frontier {
-            proposer: proposer.map(Address::Node),
-            lags,
-            unit,
-        })
+        if self.is_in_lesson {
+            return None;
+        }
+        let lags = self.node_numbers().take(ROWS_MAX).map(lag).collect();
+        Some(Frontier { proposer: proposer.map(Address::Node), lags, unit })
     }
 
+    /// Builds a card for each of the first `ROWS_MAX` nodes.
     pub fn cards(&self, facts: impl Fn(u16) -> Vec<Fact>) -> Vec<Vec<Fact>> {
-        self.all().take(ROWS_MAX).map(facts).collect()
+        self.node_numbers().take(ROWS_MAX).map(facts).collect()
     }
 
-    /// Shows a node's value of `CARD_KEY`.
+    /// Creates the fact for a node's value of `CARD_KEY`: `k1 = A`.
     pub fn stored(&self, value: Option<u64>) -> Fact {
-        let fact = Fact::or_none(format!("k{CARD_KEY} ="), value.map(|it| self.names.value(it)));
-        let is_coded = value.is_some_and(|it| names::letter(self.names.lettered, it).is_none());
-        Fact { is_coded, ..fact }
+        let name = value.map(|value| self.names.value(value));
+        let has_generated_name =
+            value.is_some_and(|value| names::letter(self.names.lettered, value).is_none());
+        Fact { has_generated_name, ..Fact::or_none(format!("k{CARD_KEY} ="), name) }
     }
 
     /// Shows a replica's value of a key, and whether any replica has a newer one.
     pub fn replica_facts(&self, key: u64, value: Option<u64>, is_behind: bool) -> Vec<Fact> {
         let age = if is_behind { Cell::plain("old") } else { Cell::of(Tone::Good, "current") };
-        let value = value.map(|it| self.names.value(it));
-        vec![Fact::or_none("holds", value), Fact::new(format!("k{key} is"), age)]
+        let name = value.map(|value| self.names.value(value));
+        vec![Fact::or_none("holds", name), Fact::new(format!("k{key} is"), age)]
     }
 
-    /// Builds a table with a row for each node. Of a large cluster, it lists the first nodes and
-    /// the subject.
+    /// Builds a table with a row for each of the first `ROWS_MAX` nodes. If `fault_target` is not
+    /// among them, it gets the first row, and the last of the others is left out.
     pub fn table(&self, columns: Vec<Column>, cells: impl Fn(u16) -> Vec<Cell>) -> Body {
-        let late = self.subject.filter(|node| usize::from(*node) > ROWS_MAX);
-        let nodes = late.into_iter().chain(self.all()).take(ROWS_MAX);
-        let rows = nodes.map(|node| (Address::Node(node), cells(node))).collect();
+        let mut nodes: Vec<u16> = self.node_numbers().take(ROWS_MAX).collect();
+        if let Some(target) = self.fault_target
+            && usize::from(target) > ROWS_MAX
+        {
+            nodes.insert(0, target);
+            nodes.truncate(ROWS_MAX);
+        }
+        let rows = nodes.into_iter().map(|node| (Address::Node(node), cells(node))).collect();
         Body::Table(Table { columns, rows })
     }
 }
 
-/// Names the nodes, or counts them if there are many, and appends the verb that agrees with them.
-pub(crate) fn nodes_that(nodes: &[u16], [one, many]: [&str; 2]) -> String {
-    format!("{} {}", names(nodes), if nodes.len() == 1 { one } else { many })
+/// Lists the nodes as `names` does, and appends the verb that agrees with them: `n1 awaits`, `n1
+/// and n2 await`.
+pub(crate) fn nodes_that(nodes: &[u16], [singular, plural]: [&str; 2]) -> String {
+    format!("{} {}", names(nodes), english::agree(nodes.len(), singular, plural))
 }
 
+/// Names the nodes, or counts them if there are many: `n1 and n2`, `7 nodes`.
 pub(crate) fn names(nodes: &[u16]) -> String {
     if nodes.len() > NAMES_MAX {
         return format!("{} nodes", nodes.len());
@@ -439,6 +558,5 @@ pub(crate) fn names(nodes: &[u16]) -> String {
 
 /// Returns whether any two of the values differ.
 pub(crate) fn differ<T: PartialEq>(values: impl IntoIterator<Item = T>) -> bool {
-    let mut values = values.into_iter();
-    values.next().is_some_and(|first| values.any(|it| it != first))
+    !values.into_iter().all_equal()
 }

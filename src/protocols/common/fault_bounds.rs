@@ -2,7 +2,7 @@
 //!
 //! Bounds are displayed but not enforced, because exceeding them is the most instructive case.
 
-use super::blocks_and_mempool::bears;
+use super::blocks_and_mempool::faults_tolerated as tolerated_byzantine;
 use super::vote_set::majority;
 use crate::protocols::ProtocolSpec;
 use crate::sim::Address;
@@ -26,7 +26,8 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
     let (down, byzantine_nodes) = match spec {
         // If Raft's membership changes during the run, the smallest membership sets the bound.
         ProtocolSpec::Raft(spec) => {
-            (spec.members.fewest().map_or(spare, |members| members - majority(members)), 0)
+            let fewest_members = spec.members.fewest();
+            (fewest_members.map_or(spare, |members| members - majority(members)), 0)
         }
         ProtocolSpec::Paxos(_)
         | ProtocolSpec::MultiPaxos(_)
@@ -35,18 +36,22 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
         // The BFT protocols are safe while fewer than a third of the nodes are Byzantine (Castro
         // and Liskov 1999, §2; Buchman, Kwon and Milosevic 2018).
         ProtocolSpec::Pbft(_) | ProtocolSpec::Tendermint(_) | ProtocolSpec::HotStuff(_) => {
-            (spare, bears(nodes))
+            (spare, tolerated_byzantine(nodes))
         }
         // The Byzantine generals protocol treats a crashed general as a silent traitor, so both
         // bounds are the same (Lamport, Shostak and Pease 1982, theorems 1 and 2).
-        ProtocolSpec::Generals(spec) => (spec.bears(nodes), spec.bears(nodes)),
+        ProtocolSpec::Generals(spec) => {
+            let traitors = spec.bears(nodes);
+            (traitors, traitors)
+        }
         // In a synchronous network, every transaction ends even if all nodes but one crash (Skeen
         // 1981). New transactions then end by aborting, because a commit needs every vote.
         ProtocolSpec::ThreePhaseCommit(_) => (nodes.saturating_sub(1), 0),
         // The guarantees need both the read and the write quorum (Gifford 1979). A sloppy quorum
         // responds with fewer replicas, but gives those guarantees up.
         ProtocolSpec::QuorumStore(spec) => {
-            (nodes.saturating_sub(spec.read_size(nodes).max(spec.write_size(nodes))), 0)
+            let larger_quorum = spec.read_size(nodes).max(spec.write_size(nodes));
+            (nodes.saturating_sub(larger_quorum), 0)
         }
         // The fault tolerance of a service mesh depends on its dependency graph and cannot be given
         // as a node count.
@@ -60,12 +65,13 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
 }
 
 /// Returns the nodes that take part in serving a request, and how many of them are required.
-pub fn quorum(spec: &ProtocolSpec, nodes: u16, writes: bool) -> (Vec<Address>, usize) {
+pub fn quorum(spec: &ProtocolSpec, nodes: u16, is_write: bool) -> (Vec<Address>, usize) {
+    // A protocol without a quorum needs all nodes but those that its fault bound lets fail.
     let Some(quorum) = spec.quorum(nodes) else {
         let needed = nodes.saturating_sub(bound(spec, nodes).down);
         return ((1..=nodes).map(Address::Node).collect(), needed.into());
     };
-    (quorum.voters, if writes { quorum.needed } else { quorum.to_read })
+    (quorum.voters, if is_write { quorum.needed } else { quorum.to_read })
 }
 
 #[cfg(test)]

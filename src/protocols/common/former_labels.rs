@@ -1,6 +1,10 @@
-//! The names under which releases have shown each message. Scripts still accept them.
+//! The names under which earlier releases showed each message.
+//!
+//! A scenario's script refers to a message by the name that it has on screen. Scripts that were
+//! written for an earlier release must keep working, so these names are still accepted.
 
-/// Today's name of a message, and the others under which releases have shown it.
+/// Pairs of a message's current name and its former names. One former name, such as `yes`, may
+/// stand for several messages.
 pub(crate) const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("write", &["request", "test write"]),
     ("read", &["request", "test read", "read?"]),

@@ -6,15 +6,17 @@
 //! in the same order, so all agree on which attempts are duplicates.
 //!
 //! Non-goals: time, session expiry and consensus on commands.
+//!
+//! A `CallId` is a client, a serial number and an attempt number. `CallId::key` leaves out the
+//! attempt, and so identifies a request across its retries.
 
 use std::hash::{Hash, Hasher};
 
 use imbl::OrdMap;
 
-use crate::sim::Reaction;
 use crate::sim::collections::ChunkedList;
 use crate::sim::rng::mix;
-use crate::sim::{Address, CallId, Op, Outcome, Slot};
+use crate::sim::{Address, CallId, Op, Outcome, Reaction, Slot};
 
 /// Number of request outcomes that the deduplication table keeps per client. The extra requests
 /// that an injected load surge adds to a client have a separate quota of the same size.
@@ -34,7 +36,9 @@ impl Hasher for StableHasher {
     }
 
     fn write(&mut self, bytes: &[u8]) {
-        bytes.iter().for_each(|byte| self.write_u64(u64::from(*byte)));
+        for byte in bytes {
+            self.write_u64(u64::from(*byte));
+        }
     }
 
     fn write_u8(&mut self, number: u8) {
@@ -77,15 +81,24 @@ pub struct Command {
 /// How many entries of a log are searched for an earlier attempt of a request.
 const SEARCHED_MAX: usize = 64;
 
-/// Says that a leader puts `command` at `index` of its log, whose commands `at` returns.
-pub(crate) fn ordering(
+/// Returns the trace annotation for a leader that appends `command` at `index` of its log:
+/// `Orders`, or `OrdersAgain` if the log already has an attempt of the same write. `command_at`
+/// looks up an index in the log.
+pub(crate) fn append_reaction(
     command: Command,
     index: u64,
-    at: impl Fn(u64) -> Option<Command>,
+    command_at: impl Fn(u64) -> Option<Command>,
 ) -> Reaction {
-    let searched = if command.call.attempt > 1 && command.writes() { SEARCHED_MAX } else { 0 };
-    let is_same = |place: &u64| at(*place).is_some_and(|it| it.call.key() == command.call.key());
-    match (1..index).rev().take(searched).find(is_same) {
+    let is_retried_write = command.call.attempt > 1 && command.writes();
+    if !is_retried_write {
+        return Reaction::Orders { index };
+    }
+
+    let request = command.call.key();
+    let mut recent_indexes = (1..index).rev().take(SEARCHED_MAX);
+    let earlier_attempt = recent_indexes
+        .find(|earlier| command_at(*earlier).is_some_and(|other| other.call.key() == request));
+    match earlier_attempt {
         Some(earlier) => Reaction::OrdersAgain { index, earlier, is_applied_once: command.once },
         None => Reaction::Orders { index },
     }
@@ -135,7 +148,9 @@ pub fn flip_one<'a>(commands: impl Iterator<Item = &'a mut Command>, bit: u64) -
     if count == 0 {
         return false;
     }
-    *values[(bit / BITS % count) as usize] ^= 1 << (bit % BITS);
+    // The quotient by `BITS` selects the write, and the remainder selects the bit.
+    let index = (bit / BITS % count) as usize;
+    *values[index] ^= 1 << (bit % BITS);
     true
 }
 
@@ -172,13 +187,15 @@ impl Session {
         if serial <= self.evicted_up_to {
             return Some(Applied::Forgotten);
         }
-        Some(Applied::Duplicate(self.outcomes[self.position(serial).ok()?].1))
+        let index = self.position(serial).ok()?;
+        let (_, outcome) = self.outcomes[index];
+        Some(Applied::Duplicate(outcome))
     }
 
     fn record_outcome(&mut self, serial: u32, outcome: Outcome) {
         match self.position(serial) {
-            Ok(place) => self.outcomes[place].1 = outcome,
-            Err(place) => self.outcomes.insert(place, (serial, outcome)),
+            Ok(index) => self.outcomes[index] = (serial, outcome),
+            Err(index) => self.outcomes.insert(index, (serial, outcome)),
         }
         if self.outcomes.len() > CALLS_KEPT
             && let Some((oldest, _)) = self.outcomes.pop_front()
@@ -192,6 +209,7 @@ impl Session {
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Store {
     values: OrdMap<u64, u64>,
+    /// The deduplication table, keyed by client and series (see `CallId::series`).
     sessions: OrdMap<(Address, u32), Session>,
 }
 
@@ -223,17 +241,19 @@ impl Store {
     /// Applies a command to the store. If `command.once` is set, a request that was already applied
     /// is not applied again.
     pub fn apply(&mut self, command: &Command) -> Applied {
-        let CallId { serial, .. } = command.call;
-        let (session, is_new) = match self.sessions.get_mut(&command.call.series()) {
+        let serial = command.call.serial;
+        let series = command.call.series();
+        let (session, is_new_session) = match self.sessions.get_mut(&series) {
             Some(session) => (session, false),
-            None => (self.sessions.entry(command.call.series()).or_default(), true),
+            None => (self.sessions.entry(series).or_default(), true),
         };
         if command.once
-            && !is_new
-            && let Some(before) = session.lookup(serial)
+            && !is_new_session
+            && let Some(earlier_result) = session.lookup(serial)
         {
-            return before;
+            return earlier_result;
         }
+
         let outcome = match command.op {
             Op::Read { key } => Outcome::Read(self.values.get(&key).copied()),
             Op::Write { key, value } => {
@@ -259,9 +279,11 @@ impl Store {
         if count == 0 {
             return false;
         }
-        let key = self.values.keys().nth((bit / BITS % count) as usize).copied();
-        let place = key.and_then(|key| self.values.get_mut(&key));
-        place.map(|value| *value ^= 1 << (bit % BITS)).is_some()
+        let index = (bit / BITS % count) as usize;
+        let Some(key) = self.values.keys().nth(index).copied() else { return false };
+        let Some(value) = self.values.get_mut(&key) else { return false };
+        *value ^= 1 << (bit % BITS);
+        true
     }
 }
 

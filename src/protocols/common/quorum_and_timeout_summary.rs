@@ -2,7 +2,6 @@
 //! analysis uses it to explain failures without depending on individual protocols.
 
 use super::fault_bounds::bound;
-
 use crate::protocols::ProtocolSpec;
 use crate::protocols::facts::Facts;
 use crate::protocols::phi_accrual::Detector;
@@ -56,9 +55,11 @@ pub(crate) struct Characteristics {
     /// Whether any node can coordinate a request, in which case each coordinating node must reach a
     /// quorum itself.
     pub is_leaderless: bool,
+    /// The node that grants the lease, in primary-backup replication.
     pub lock_service: Option<Address>,
     /// Whether replicas take turns to lead, in views or rounds.
     pub has_views: bool,
+    /// What a node does if a message does not arrive, for the protocols in `TimeoutReaction`.
     pub on_silence: Option<TimeoutReaction>,
     /// Whether a lease or a failure detector must notice a crash before others react to it.
     pub detects_failures: bool,
@@ -67,46 +68,51 @@ pub(crate) struct Characteristics {
 impl Characteristics {
     pub fn of(spec: &ProtocolSpec, nodes: u16) -> Characteristics {
         let quorum = spec.quorum(nodes).map(|quorum| (quorum.voters, quorum.needed));
-        let mut it = Characteristics {
+        let mut summary = Characteristics {
             facts: spec.facts(),
+            // A single node needs no other, so a quorum of one counts as none.
             quorum: quorum.filter(|(_, needed)| *needed > 1),
             byzantine_max: Some(usize::from(bound(spec, nodes).liars)),
             ..Characteristics::default()
         };
         match spec {
             ProtocolSpec::Raft(_) | ProtocolSpec::MultiPaxos(_) | ProtocolSpec::Mesh(_) => {}
-            ProtocolSpec::Paxos(_) => it.is_leaderless = true,
+            ProtocolSpec::Paxos(_) => summary.is_leaderless = true,
             ProtocolSpec::Pbft(_) | ProtocolSpec::HotStuff(_) | ProtocolSpec::Tendermint(_) => {
-                it.has_views = true;
+                summary.has_views = true;
             }
-            ProtocolSpec::Generals(_) => it.on_silence = Some(TimeoutReaction::Retreat),
+            ProtocolSpec::Generals(_) => summary.on_silence = Some(TimeoutReaction::Retreat),
             // Two-phase and three-phase commit need every node's vote to commit a transaction. If a
             // vote is missing, three-phase commit can still finish, but only by aborting.
             ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => {
-                it.quorum_rule = QuorumRule::Unanimous;
+                summary.quorum_rule = QuorumRule::Unanimous;
             }
             ProtocolSpec::PrimaryBackup(spec) => {
-                (it.lock_service, it.detects_failures) = (Some(spec.lock), true);
+                summary.lock_service = Some(spec.lock);
+                summary.detects_failures = true;
             }
             ProtocolSpec::QuorumStore(spec) => {
-                let (read, write) = (spec.read_size(nodes), spec.write_size(nodes));
-                // Losing either quorum is an error, even if a sloppy quorum masks it.
-                let strict = usize::from(read.max(write));
-                it.quorum =
-                    (strict > 1).then(|| ((1..=nodes).map(Address::Node).collect(), strict));
-                it.quorum_rule = QuorumRule::ReadWrite { read, write };
-                it.is_leaderless = true;
+                let read = spec.read_size(nodes);
+                let write = spec.write_size(nodes);
+                // Use the larger size, because losing either the read or the write quorum is an
+                // error. That holds even if a sloppy quorum, which settles for fewer replicas,
+                // hides the loss.
+                let needed = usize::from(read.max(write));
+                summary.quorum =
+                    (needed > 1).then(|| ((1..=nodes).map(Address::Node).collect(), needed));
+                summary.quorum_rule = QuorumRule::ReadWrite { read, write };
+                summary.is_leaderless = true;
             }
             ProtocolSpec::Gossip(spec) => {
-                it.on_silence = (!spec.anti_entropy).then_some(TimeoutReaction::NoRepair);
+                summary.on_silence = (!spec.anti_entropy).then_some(TimeoutReaction::NoRepair);
             }
-            ProtocolSpec::Swim(_) => it.detects_failures = true,
+            ProtocolSpec::Swim(_) => summary.detects_failures = true,
             ProtocolSpec::PhiAccrual(spec) => {
                 let is_phi = !matches!(spec.detector, Detector::Fixed { .. });
-                it.on_silence = is_phi.then_some(TimeoutReaction::Phi);
-                it.detects_failures = true;
+                summary.on_silence = is_phi.then_some(TimeoutReaction::Phi);
+                summary.detects_failures = true;
             }
         }
-        it
+        summary
     }
 }

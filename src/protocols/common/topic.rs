@@ -1,4 +1,10 @@
-//! What an event is about. The lab follows one topic at a time, which the manual calls its subject.
+//! The *topic* of a trace event: the request, election or other activity that it belongs to.
+//!
+//! A cluster does many things at once, so the lab (the screen that shows a run) *follows* one topic
+//! at a time, and shows only its messages. The user manual calls that topic the lab's subject.
+//!
+//! The `Topic::of_*` functions find the topic of a trace record. Each protocol uses those that fit
+//! it for `Facts::topic`.
 
 use crate::sim::{Address, CallId, EventKind, Instant, ProtocolEvent, Record};
 
@@ -12,7 +18,7 @@ pub(crate) enum Topic {
     Election,
     /// The heartbeats or lease messages that keep a leader in office.
     Leadership,
-    /// A gossip update.
+    /// A gossip update, identified by its key and timestamp.
     Update { key: u64, stamp: u64 },
     /// Whether a node is alive.
     Member(u16),
@@ -26,7 +32,8 @@ pub(crate) struct Followed {
     pub topic: Topic,
     /// The sender of the first message that is shown.
     pub initiator: Option<Address>,
-    /// When each node first stores the update, which it forgets if a newer one replaces that.
+    /// For a gossip update, when each node first stores it. The node's state cannot tell this once
+    /// a newer update has replaced it.
     pub arrivals: Vec<(Address, Instant)>,
 }
 
@@ -43,22 +50,24 @@ impl From<CallId> for Topic {
 }
 
 impl Topic {
-    /// Returns whether a picture of this topic shows the events of another.
+    /// Returns whether following this topic also shows the events of `other`.
     pub fn includes(self, other: Topic) -> bool {
-        self == other || (self, other) == (Topic::Election, Topic::Leadership)
+        self == other || (self == Topic::Election && other == Topic::Leadership)
     }
 
-    /// Returns whether it is one of many that come and go within a few round trips.
-    pub const fn is_passing(self) -> bool {
+    /// Returns whether the topic is short-lived: it ends within a few round trips.
+    pub const fn is_short_lived(self) -> bool {
         matches!(self, Topic::Request(..) | Topic::Instance(..))
     }
 
-    /// Returns whether it is news that spreads over many rounds.
-    pub const fn is_news(self) -> bool {
+    /// Returns whether the topic is information that spreads from node to node over many rounds.
+    pub const fn is_gossiped(self) -> bool {
         matches!(self, Topic::Update { .. } | Topic::Member(_))
     }
 
-    /// Returns the request that `CallId::key` has packed into a number, unless that is a no-op.
+    /// Unpacks the request that `CallId::key` has packed into a number. The low 32 bits are the
+    /// serial number. The bits above are the client's number, a monitor's number plus
+    /// `MONITOR_OFFSET`, or 0 for a no-op, which belongs to no request.
     fn of_key(key: u64) -> Option<Topic> {
         let client = match (key >> 32) as u16 {
             0 => return None,
@@ -70,7 +79,9 @@ impl Topic {
         Some(Topic::Request(client, key as u32))
     }
 
-    /// For replicated logs. A node may learn that an entry is committed from any later message.
+    /// Returns the request whose log entry a record commits. The record cannot inherit its topic
+    /// from the message that caused it, because a node may learn of the commit from any later
+    /// message, such as a heartbeat.
     pub fn of_log_entry(record: &Record) -> Option<Topic> {
         match &record.what {
             EventKind::Noted(ProtocolEvent::Decided { entry, .. }) => Topic::of_key(entry.value),
@@ -78,19 +89,23 @@ impl Topic {
         }
     }
 
-    /// For commit protocols, whose messages all name their transaction.
+    /// Returns the transaction that a record of two-phase or three-phase commit is about. Votes and
+    /// outcomes name it directly, and messages in their fields `client` and `call`.
     pub fn of_transaction(record: &Record) -> Option<Topic> {
-        match record.what {
-            EventKind::Noted(
-                ProtocolEvent::TransactionVoted { transaction, .. }
-                | ProtocolEvent::TransactionEnded { transaction, .. },
-            ) => Some(transaction.into()),
-            _ => Topic::of_key(field(record, "client")? << 32 | field(record, "call")?),
+        if let EventKind::Noted(
+            ProtocolEvent::TransactionVoted { transaction, .. }
+            | ProtocolEvent::TransactionEnded { transaction, .. },
+        ) = record.what
+        {
+            return Some(transaction.into());
         }
+        let client = field(record, "client")?;
+        let serial = field(record, "call")?;
+        Topic::of_key((client << 32) | serial)
     }
 
-    /// For failure detectors: the node about which another changes its mind.
-    pub fn of_belief(record: &Record) -> Option<Topic> {
+    /// Returns the node that a failure detector suspects, trusts again or declares dead.
+    pub fn of_suspicion(record: &Record) -> Option<Topic> {
         use ProtocolEvent::{Buries, Suspects, Trusts};
         match record.what {
             EventKind::Noted(Suspects(node) | Trusts(node) | Buries(node)) => {
@@ -103,6 +118,7 @@ impl Topic {
 
 /// Returns a field of the message that a record sends.
 pub(crate) fn field(record: &Record, name: &str) -> Option<u64> {
-    let EventKind::Sent { detail, .. } = &record.what else { return None };
-    Some(detail.values[detail.kind.fields.iter().position(|it| *it == name)?])
+    let EventKind::Sent { detail: message, .. } = &record.what else { return None };
+    let index = message.kind.fields.iter().position(|field| *field == name)?;
+    Some(message.values[index])
 }

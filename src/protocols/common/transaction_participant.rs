@@ -11,6 +11,10 @@
 //! deduplicates requests so that the write takes effect only once. The network may also duplicate
 //! one attempt, so a coordinator never begins an ID for which it has recorded an outcome.
 //!
+//! A participant keeps its [`Records`] both in memory and on disk, and applies each [`Change`] to
+//! both. They hold its store, the transactions that are *in doubt* (it has voted YES and awaits the
+//! outcome), and the [`Outcomes`] of the others. Its [`Locks`] are only in memory.
+//!
 //! Non-goals: how the outcome is decided, which is where the protocols differ.
 
 use std::collections::VecDeque;
@@ -20,9 +24,10 @@ use imbl::OrdMap;
 use super::kv_store::{Command, Store};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_common_transactions::*;
-use crate::sim::DecisionKind;
 use crate::sim::collections::ChunkedList;
-use crate::sim::{Address, CallId, LogRow, NodeStatus, Op, Outbox, Outcome, Protocol, Role};
+use crate::sim::{
+    Address, CallId, DecisionKind, LogRow, NodeStatus, Op, Outbox, Outcome, Protocol, Role,
+};
 
 /// Number of transaction outcomes that a node keeps per client. The extra requests that an injected
 /// load surge adds to a client have a separate quota of the same size. The limit exceeds the number
@@ -67,27 +72,60 @@ pub struct Prepared {
     pub phase: Phase,
 }
 
-/// The retained transaction outcomes for one series of a client's requests: either its normal
-/// requests or those added by a load surge.
+/// Identifies a transaction among those of one client. Older transactions sort first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct LocalId {
+    serial: u32,
+    attempt: u16,
+}
+
+impl LocalId {
+    fn of(transaction: CallId) -> LocalId {
+        LocalId { serial: transaction.serial, attempt: transaction.attempt }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct RecentOutcome {
+    id: LocalId,
+    is_commit: bool,
+}
+
+/// The transaction outcomes for one series of a client's requests: either its normal requests or
+/// those added by a load surge. To bound memory, less is kept of older transactions:
+///
+/// ```text
+/// oldest ------------------+-------------------------+------------------ newest
+///   nothing                |  only the commits       |  commits and aborts
+///                          |  (`old_commits`)        |  (`retained`)
+///              `commits_evicted_up_to`        `evicted_up_to`
+/// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct SeriesOutcomes {
-    /// Recent transactions in ascending order. Each item is a transaction's (request serial number,
-    /// attempt number), and whether it committed.
-    retained: ChunkedList<((u32, u16), bool)>,
-    /// The request serial number and attempt number of the newest transaction that was evicted from
-    /// `retained`.
-    evicted_up_to: Option<(u32, u16)>,
+    /// Recent transactions in ascending order.
+    retained: ChunkedList<RecentOutcome>,
+    /// The newest transaction that was evicted from `retained`.
+    evicted_up_to: Option<LocalId>,
     /// The transactions up to `evicted_up_to` that committed, in ascending order.
-    old_commits: ChunkedList<(u32, u16)>,
+    old_commits: ChunkedList<LocalId>,
     /// The newest transaction that was evicted from `old_commits`.
-    commits_evicted_up_to: Option<(u32, u16)>,
+    commits_evicted_up_to: Option<LocalId>,
 }
 
 impl SeriesOutcomes {
+    /// Returns a transaction's index in `retained`, or else the index at which to insert it.
+    fn position(&self, id: LocalId) -> Result<usize, usize> {
+        self.retained.binary_search(id, |outcome| outcome.id)
+    }
+
+    fn is_evicted(&self, id: LocalId) -> bool {
+        self.evicted_up_to.is_some_and(|newest| id <= newest)
+    }
+
     /// Stores the outcome of a transaction that is no longer recent. An abort needs no record.
-    fn archive(&mut self, age: (u32, u16), commit: bool) {
-        if commit && let Err(index) = self.old_commits.binary_search(age, |age| *age) {
-            self.old_commits.insert(index, age);
+    fn archive(&mut self, id: LocalId, is_commit: bool) {
+        if is_commit && let Err(index) = self.old_commits.binary_search(id, |id| *id) {
+            self.old_commits.insert(index, id);
         }
         if self.old_commits.len() > OLD_COMMITS_KEPT {
             let oldest = self.old_commits.pop_front();
@@ -95,10 +133,10 @@ impl SeriesOutcomes {
         }
     }
 
-    fn archived(&self, age: (u32, u16)) -> KnownOutcome {
-        match self.old_commits.binary_search(age, |age| *age) {
+    fn archived_outcome(&self, id: LocalId) -> KnownOutcome {
+        match self.old_commits.binary_search(id, |id| *id) {
             Ok(_) => KnownOutcome::Committed,
-            Err(_) if Some(age) <= self.commits_evicted_up_to => KnownOutcome::Forgotten,
+            Err(_) if Some(id) <= self.commits_evicted_up_to => KnownOutcome::Forgotten,
             Err(_) => KnownOutcome::Aborted,
         }
     }
@@ -126,16 +164,17 @@ pub enum KnownOutcome {
 }
 
 impl Outcomes {
-    /// Looks up a transaction's outcome.
+    /// Looks up a transaction's outcome among the recent ones. Any older transaction is
+    /// `Forgotten`, though `recall` may still know it.
     pub fn of(&self, transaction: CallId) -> KnownOutcome {
-        let Some(kept) = self.clients.get(&transaction.series()) else {
+        let Some(series) = self.clients.get(&transaction.series()) else {
             return KnownOutcome::Nothing;
         };
-        let age = (transaction.serial, transaction.attempt);
-        match kept.retained.binary_search(age, |(age, _)| *age) {
-            Ok(index) if kept.retained[index].1 => KnownOutcome::Committed,
+        let id = LocalId::of(transaction);
+        match series.position(id) {
+            Ok(index) if series.retained[index].is_commit => KnownOutcome::Committed,
             Ok(_) => KnownOutcome::Aborted,
-            Err(_) if kept.evicted_up_to.is_some_and(|last| age <= last) => KnownOutcome::Forgotten,
+            Err(_) if series.is_evicted(id) => KnownOutcome::Forgotten,
             Err(_) => KnownOutcome::Nothing,
         }
     }
@@ -147,38 +186,42 @@ impl Outcomes {
     /// node has never seen it and would now refuse to begin it or to vote YES.
     pub(crate) fn recall(&self, transaction: CallId) -> KnownOutcome {
         match (self.of(transaction), self.clients.get(&transaction.series())) {
-            (KnownOutcome::Forgotten, Some(kept)) => {
-                kept.archived((transaction.serial, transaction.attempt))
+            (KnownOutcome::Forgotten, Some(series)) => {
+                series.archived_outcome(LocalId::of(transaction))
             }
             (known, _) => known,
         }
     }
 
     /// Records a transaction's outcome, unless it already has one.
-    pub fn remember(&mut self, transaction: CallId, commit: bool) {
-        let kept = self.clients.entry(transaction.series()).or_default();
-        let age = (transaction.serial, transaction.attempt);
-        let Err(index) = kept.retained.binary_search(age, |(age, _)| *age) else { return };
-        if kept.evicted_up_to.is_some_and(|last| age <= last) {
-            return kept.archive(age, commit);
+    pub fn remember(&mut self, transaction: CallId, is_commit: bool) {
+        let series = self.clients.entry(transaction.series()).or_default();
+        let id = LocalId::of(transaction);
+        let Err(index) = series.position(id) else { return };
+        if series.is_evicted(id) {
+            return series.archive(id, is_commit);
         }
-        kept.retained.insert(index, (age, commit));
+
+        series.retained.insert(index, RecentOutcome { id, is_commit });
         self.ended += 1;
-        self.committed += u64::from(commit);
-        if kept.retained.len() > OUTCOMES_KEPT as usize
-            && let Some((oldest, committed)) = kept.retained.pop_front()
+        if is_commit {
+            self.committed += 1;
+        }
+
+        if series.retained.len() > OUTCOMES_KEPT as usize
+            && let Some(oldest) = series.retained.pop_front()
         {
-            kept.evicted_up_to = Some(oldest);
-            kept.archive(oldest, committed);
+            series.evicted_up_to = Some(oldest.id);
+            series.archive(oldest.id, oldest.is_commit);
         }
     }
 
     /// Returns the last attempt of a transaction's request whose outcome is among the recent ones.
     pub(crate) fn last_attempt(&self, transaction: CallId) -> Option<CallId> {
         let retained = &self.clients.get(&transaction.series())?.retained;
-        let ((_, attempt), _) =
-            retained.iter().filter(|((serial, _), _)| *serial == transaction.serial).last()?;
-        Some(CallId { attempt: *attempt, ..transaction })
+        let last =
+            retained.iter().filter(|outcome| outcome.id.serial == transaction.serial).last()?;
+        Some(CallId { attempt: last.id.attempt, ..transaction })
     }
 
     /// Returns whether a transaction's outcome is among the recent ones.
@@ -222,6 +265,13 @@ pub enum Change {
     Settle(CallId, bool, bool),
 }
 
+impl Change {
+    /// Creates the change that records an abort. It writes nothing, so it needs no deduplication.
+    pub(crate) const fn abort(transaction: CallId) -> Change {
+        Change::Settle(transaction, false, false)
+    }
+}
+
 impl Records {
     /// Applies a change. If it resolves an in-doubt transaction, returns that transaction's write.
     pub fn take(&mut self, change: &Change) -> Option<Write> {
@@ -237,12 +287,14 @@ impl Records {
                 }
                 None
             }
-            Change::Settle(transaction, commit, once) => {
-                self.outcomes.remember(transaction, commit);
+            Change::Settle(transaction, is_commit, deduplicates) => {
+                self.outcomes.remember(transaction, is_commit);
                 let Prepared { write, .. } = self.prepared.remove(&transaction)?;
-                if commit && !(once && self.store.has_applied(transaction)) {
-                    // The store would skip a request that is older than its deduplication table.
-                    // But the other participants have applied this write, however late it is here.
+                let is_duplicate = is_commit && deduplicates && self.store.has_applied(transaction);
+                if is_commit && !is_duplicate {
+                    // Apply with `once: false`, so that the store does not skip a request that is
+                    // older than its deduplication table. The other participants have applied this
+                    // write, so this one must too, however late the commit arrives.
                     let op = Op::Write { key: write.key, value: write.value };
                     self.store.apply(&Command { call: transaction, op, once: false });
                 }
@@ -264,28 +316,36 @@ impl Records {
                 return Some("a transaction in doubt has no outcome");
             }
         }
-        let waits_in_vain = |(_, key): &(CallId, u64)| locks.holder(*key).is_none();
-        locks.waiting.front().is_some_and(waits_in_vain).then_some("a read waits only for a lock")
+        if let Some((_, key)) = locks.waiting.front()
+            && locks.holder(*key).is_none()
+        {
+            return Some("a read waits only for a lock");
+        }
+        None
     }
 
     /// Returns this participant's short status for the UI, with `coordinator` shown as its leader.
     pub fn in_brief(&self, coordinator: Address) -> NodeStatus {
         let (ended, commits) = self.outcomes.counts();
-        let length = ended + self.prepared.len() as u64;
-        let (role, leader) = (Role::Participant, Some(coordinator));
-        NodeStatus { role, leader, length, decided: commits, ..NodeStatus::default() }
+        NodeStatus {
+            role: Role::Participant,
+            leader: Some(coordinator),
+            length: ended + self.prepared.len() as u64,
+            decided: commits,
+            ..NodeStatus::default()
+        }
     }
 
     /// Returns the (label, value) rows that the UI's node inspector shows for a participant.
     pub fn rows(&self, locks: &Locks) -> Vec<(&'static str, String)> {
         let in_doubt = self.prepared.len();
-        let waits = match in_doubt {
+        let awaited = match in_doubt {
             0 => "the next transaction".to_owned(),
             _ => "the decision; it cannot commit or abort on its own".to_owned(),
         };
         let (locked, waiting) = locks.counts();
         vec![
-            ("waiting for", waits),
+            ("waiting for", awaited),
             ("in doubt", in_doubt.to_string()),
             ("locked keys", locked.to_string()),
             ("waiting reads", waiting.to_string()),
@@ -293,9 +353,12 @@ impl Records {
         ]
     }
 
-    /// Flips a bit in a committed value or an in-doubt write.
+    /// Flips a bit in a committed value or an in-doubt write, as chosen by the random number `bit`.
+    /// Returns `false` if there is neither.
     pub fn flip(&mut self, bit: u64) -> bool {
         let in_doubt = self.prepared.len() as u64;
+        // The lowest bit of the random number chooses between the store and an in-doubt write. The
+        // higher bits choose the value and the bit to flip.
         if in_doubt == 0 || bit.is_multiple_of(2) {
             return self.store.flip(bit / 2);
         }
@@ -311,17 +374,20 @@ impl Records {
     pub fn log_rows(&self, rows: usize) -> Vec<LogRow> {
         let skipped = self.prepared.len().saturating_sub(rows);
         let in_doubt = (1..).zip(&self.prepared).skip(skipped);
-        let row = |(slot, (transaction, prepared)): (u64, (&CallId, &Prepared))| {
-            let Prepared { write, phase } = prepared;
-            let how = match phase {
-                Phase::Voted => "voted yes",
-                Phase::PreCommitted => "pre-committed",
-            };
-            let text = format!("{} k{} := {} {how}", name(*transaction), write.key, write.value);
-            LogRow { slot, epoch: 0, text, decided: false }
-        };
-        in_doubt.map(row).collect()
+        in_doubt
+            .map(|(slot, (transaction, prepared))| log_row(slot, *transaction, prepared))
+            .collect()
     }
+}
+
+fn log_row(slot: u64, transaction: CallId, prepared: &Prepared) -> LogRow {
+    let Write { key, value } = prepared.write;
+    let phase = match prepared.phase {
+        Phase::Voted => "voted yes",
+        Phase::PreCommitted => "pre-committed",
+    };
+    let text = format!("{} k{key} := {value} {phase}", name(transaction));
+    LogRow { slot, epoch: 0, text, decided: false }
 }
 
 /// Offset that a Byzantine node adds to a written value to forge it.
@@ -332,7 +398,7 @@ const FLIPPABLE_BITS: u64 = 24;
 
 /// Flips one of the low bits of a value.
 pub const fn flip_value(value: u64, bit: u64) -> u64 {
-    value ^ 1 << (bit % FLIPPABLE_BITS)
+    value ^ (1 << (bit % FLIPPABLE_BITS))
 }
 
 /// Formats a transaction ID: `c1#7`, or with the attempt number for retries, `c1#7.2`.
@@ -348,13 +414,14 @@ pub fn name(transaction: CallId) -> String {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Locks {
     held: OrdMap<u64, CallId>,
+    /// The blocked reads, oldest first, each with its key.
     waiting: VecDeque<(CallId, u64)>,
 }
 
 impl Locks {
     /// Rebuilds the locks from the in-doubt transactions.
     pub fn of(records: &Records) -> Locks {
-        let held = records.prepared.iter().map(|(who, prepared)| (prepared.write.key, *who));
+        let held = records.prepared.iter().map(|(id, prepared)| (prepared.write.key, *id));
         Locks { held: held.collect(), waiting: VecDeque::new() }
     }
 
@@ -375,14 +442,12 @@ impl Locks {
     /// Unlocks a key and responds to the reads waiting for it.
     pub fn unlock<P: Protocol>(&mut self, key: u64, store: &Store, out: &mut Outbox<P>) {
         self.held.remove(&key);
-        let mut waiting = std::mem::take(&mut self.waiting);
-        waiting.retain(|(call, wanted)| {
-            if *wanted == key {
+        for (call, awaited_key) in &self.waiting {
+            if *awaited_key == key {
                 out.answer(*call, Outcome::Read(store.read(key)));
             }
-            *wanted != key
-        });
-        self.waiting = waiting;
+        }
+        self.waiting.retain(|(_, awaited_key)| *awaited_key != key);
     }
 
     /// Responds to a read, or queues it if an in-doubt transaction has locked the key.
@@ -415,6 +480,7 @@ pub fn is_served(transaction: CallId) -> bool {
 /// Returns the 0-based index of the participant to which the coordinator forwards a read, chosen
 /// round robin among `count`.
 pub fn turn(call: CallId, count: u16) -> usize {
+    // The client's number is the upper half of the key. Adding it staggers the clients.
     let client = call.key() >> 32;
     ((client + u64::from(call.serial)) % u64::from(count.max(1))) as usize
 }

@@ -10,23 +10,28 @@ pub(crate) const fn majority(nodes: u16) -> u16 {
 /// The nodes that voted in favour. This is a set because the network may duplicate votes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Voters {
+    /// A bit set: node `n` is bit `n % 64` of word `n / 64`.
     bits: SmallVec<[u64; 2]>,
     count: u16,
 }
 
 impl Voters {
     pub fn insert(&mut self, voter: u16) {
-        let (word, bit) = (usize::from(voter) / 64, 1 << (voter % 64));
-        if self.bits.len() <= word {
-            self.bits.resize(word + 1, 0);
+        let index = usize::from(voter) / 64;
+        let mask = 1 << (voter % 64);
+        if self.bits.len() <= index {
+            self.bits.resize(index + 1, 0);
         }
-        self.count += u16::from(self.bits[word] & bit == 0);
-        self.bits[word] |= bit;
+        if self.bits[index] & mask == 0 {
+            self.bits[index] |= mask;
+            self.count += 1;
+        }
     }
 
     pub fn contains(&self, voter: u16) -> bool {
-        let word = self.bits.get(usize::from(voter) / 64);
-        word.is_some_and(|word| word & 1 << (voter % 64) != 0)
+        let index = usize::from(voter) / 64;
+        let mask = 1 << (voter % 64);
+        self.bits.get(index).is_some_and(|word| word & mask != 0)
     }
 
     /// Returns the number of distinct voters.

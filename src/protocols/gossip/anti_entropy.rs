@@ -1,6 +1,19 @@
-//! Anti-entropy: two nodes compare their stores and resolve all differences (§1.3).
+//! Anti-entropy: two nodes compare their stores and resolve all differences (Demers et al., §1.3).
+//!
+//! The initiator sends a *digest*, which lists its keys with their versions and checksums. The peer
+//! responds with the updates that the initiator lacks, and requests those that it lacks itself.
+//!
+//! ```text
+//! initiator                           peer
+//!     ── Compare { digest } ──────────►
+//!     ◄─ Updates { updates, wants } ───
+//!     ── Updates { wanted updates } ──►
+//! ```
+//!
+//! An initiator that only *pulls* receives updates but sends none, and one that only *pushes* does
+//! the reverse. A digest entry is also called a `line`, and its checksum a `print`.
 
-use std::ops::Bound;
+use std::ops::RangeInclusive;
 
 use smallvec::SmallVec;
 
@@ -9,6 +22,13 @@ use super::message::{DigestEntry, Message, Update};
 use super::{LINES_MAX, Timer, UPDATES_MAX};
 use crate::sim::{Address, Reaction};
 
+/// The keys in which this node's store differs from a peer's digest.
+#[derive(Default)]
+struct Differences {
+    to_send: SmallVec<[u64; 2]>,
+    to_request: SmallVec<[u64; 2]>,
+}
+
 impl Step<'_> {
     /// Schedules the next anti-entropy exchange.
     pub fn arm_exchange(&mut self) {
@@ -16,102 +36,149 @@ impl Step<'_> {
     }
 
     /// Handles the anti-entropy timer: expires tombstones and sends a digest to a random peer.
-    pub fn exchange_due(&mut self) {
+    pub fn on_exchange_timer(&mut self) {
         self.arm_exchange();
         self.expire_death_certificates();
         if self.gossip.spec.anti_entropy
             && let Some(to) = self.random_peer()
         {
-            let compare = self.next_digest();
-            self.out.send(to, compare);
+            let digest = self.next_digest();
+            self.out.send(to, digest);
         }
-        // No event tells a node that `rumours` has been turned on.
+
+        // The user can turn the `rumours` setting on during a run, and no event tells the node.
+        // Check here whether the rumour timer has to be started.
         self.arm_rumour();
     }
 
     /// Builds a digest of the store, or of the next key range if the store is large.
     fn next_digest(&mut self) -> Message {
         let first = self.state.cursor;
-        let mut pieces = self.state.items.range(first..);
-        let lines: Vec<DigestEntry> =
-            pieces.by_ref().take(LINES_MAX).map(|(key, item)| item.line(*key)).collect();
-        let rest = pieces.next().map(|(key, _)| *key);
-        self.state.cursor = rest.unwrap_or(0);
-        let last = rest.map_or(u64::MAX, |key| key - 1);
-        let way = self.gossip.spec.exchange;
-        Message::Compare { first, last, lines, pulls: way.pulls(), pushes: way.pushes() }
+        let mut items = self.state.items.range(first..);
+        let lines = items.by_ref().take(LINES_MAX).map(|(key, item)| item.line(*key)).collect();
+
+        // End this digest's range just before the first key that did not fit. The next digest
+        // starts at that key, or at key 0 if all keys fitted.
+        let first_omitted = items.next().map(|(key, _)| *key);
+        self.state.cursor = first_omitted.unwrap_or(0);
+        let last = first_omitted.map_or(u64::MAX, |key| key - 1);
+
+        let direction = self.gossip.spec.exchange;
+        Message::Compare {
+            first,
+            last,
+            lines,
+            pulls: direction.pulls(),
+            pushes: direction.pushes(),
+        }
     }
 
-    /// Handles a peer's digest: sends the updates that the peer lacks and requests those missing
-    /// locally.
+    /// Handles a peer's digest of `keys`. Sends the updates that the peer lacks, if it pulls, and
+    /// requests those missing locally, if it pushes.
     pub fn on_digest(
         &mut self,
         from: Address,
-        (first, last): (u64, u64),
-        lines: &[DigestEntry],
-        pulls: bool,
-        pushes: bool,
+        keys: &RangeInclusive<u64>,
+        digest: &[DigestEntry],
+        peer_pulls: bool,
+        peer_pushes: bool,
     ) {
-        let (mut lacks, mut wants) = (SmallVec::<[u64; 2]>::new(), SmallVec::<[u64; 2]>::new());
-        let mut theirs = lines.iter().filter(|line| (first..=last).contains(&line.key)).peekable();
-        let ours = (Bound::Included(first), Bound::Included(last.max(first)));
-        for (key, item) in self.state.items.range(ours) {
-            while let Some(line) = theirs.next_if(|line| line.key < *key) {
-                wants.push(line.key);
-            }
-            let line = theirs.next_if(|line| line.key == *key);
-            let mine = item.line(*key);
-            // `lacked` ends up true if the peer should be sent this item.
-            let mut lacked = !self.withholds(item);
-            if let Some(line) = line {
-                if *line == mine {
-                    continue;
-                }
-                if line.print != mine.print && self.blocks_resurrection(item, *key, line.version) {
-                    self.stale_sender = Some(from);
-                }
-                if line.version >= mine.version {
-                    wants.push(*key);
-                }
-                lacked &= line.version <= mine.version;
-            }
-            if lacked {
-                lacks.push(*key);
-            }
+        let mut differences = self.compare(from, keys, digest);
+        if !peer_pulls {
+            differences.to_send.clear();
         }
-        wants.extend(theirs.map(|line| line.key));
-        self.resolve(from, if pulls { &lacks } else { &[] }, if pushes { &wants } else { &[] });
+        if !peer_pushes {
+            differences.to_request.clear();
+        }
+        self.resolve(from, &differences);
     }
 
-    /// Sends the updates of the keys that a peer `lacks`, and requests those that this node `wants`.
-    /// This takes as many messages as needed. With only one, the lowest keys would starve the rest.
-    fn resolve(&mut self, peer: Address, lacks: &[u64], wants: &[u64]) {
-        let mut messages = lacks.len().max(wants.len()).div_ceil(UPDATES_MAX);
-        if self.out.has_rules_of_0_7() {
-            messages = messages.min(1);
+    /// Walks through the store and a peer's digest together. Both are sorted by key.
+    fn compare(
+        &mut self,
+        from: Address,
+        keys: &RangeInclusive<u64>,
+        digest: &[DigestEntry],
+    ) -> Differences {
+        let mut differences = Differences::default();
+        let mut remote_entries = digest.iter().filter(|entry| keys.contains(&entry.key)).peekable();
+        let first = *keys.start();
+        // Guard against a reversed range in the received message.
+        let last = first.max(*keys.end());
+
+        for (&key, item) in self.state.items.range(first..=last) {
+            // The peer's keys below `key` that are still unmatched are missing from this store.
+            while let Some(missing) = remote_entries.next_if(|entry| entry.key < key) {
+                differences.to_request.push(missing.key);
+            }
+
+            // In synchronous mode, an update that has just arrived is withheld until the next
+            // round.
+            let may_send = !self.withholds(item);
+            let Some(remote) = remote_entries.next_if(|entry| entry.key == key) else {
+                if may_send {
+                    differences.to_send.push(key);
+                }
+                continue;
+            };
+            let local = item.line(key);
+            if *remote == local {
+                continue;
+            }
+
+            // If this node has deleted the key and the peer still has an older value, remember the
+            // peer. The trace then shows that the tombstone kept the value from returning.
+            let checksums_differ = remote.print != local.print;
+            if checksums_differ && self.blocks_resurrection(item, key, remote.version) {
+                self.stale_sender = Some(from);
+            }
+            // Different values with the same version are exchanged in both directions.
+            if remote.version >= local.version {
+                differences.to_request.push(key);
+            }
+            if may_send && remote.version <= local.version {
+                differences.to_send.push(key);
+            }
         }
-        self.out.react(Reaction::Compares { differs: messages > 0 });
-        for done in (0..messages).map(|sent| sent * UPDATES_MAX) {
-            let updates = self.updates_of(lacks.iter().skip(done).copied());
-            let wants = wants.iter().skip(done).take(UPDATES_MAX).copied().collect();
+
+        differences.to_request.extend(remote_entries.map(|entry| entry.key));
+        differences
+    }
+
+    /// Sends and requests the updates in which the stores differ. This takes as many messages as
+    /// needed. With only one, the lowest keys would starve the rest.
+    fn resolve(&mut self, peer: Address, differences: &Differences) {
+        let Differences { to_send, to_request } = differences;
+        let mut message_count = to_send.len().max(to_request.len()).div_ceil(UPDATES_MAX);
+        // faultlab 0.7 and earlier sent at most one message. Do so only to replay their recordings.
+        if self.out.has_rules_of_0_7() {
+            message_count = message_count.min(1);
+        }
+        self.out.react(Reaction::Compares { differs: message_count > 0 });
+
+        for index in 0..message_count {
+            let offset = index * UPDATES_MAX;
+            let updates = self.updates_of(to_send.iter().skip(offset).copied());
+            let wants = to_request.iter().skip(offset).take(UPDATES_MAX).copied().collect();
             self.out.send(peer, Message::Updates { updates, wants });
         }
     }
 
     /// Handles `Updates`: merges the received updates and sends the requested ones.
     pub fn on_updates(&mut self, from: Address, updates: &[Update], wants: &[u64]) {
-        let sends = self.updates_of(wants.iter().take(UPDATES_MAX).copied());
+        let requested = self.updates_of(wants.iter().take(UPDATES_MAX).copied());
         let mut is_newer = false;
         for update in updates {
             is_newer |= self.merge(from, update) == MergeResult::New;
         }
+
         self.out.react(if updates.is_empty() {
-            Reaction::Sends(sends.len())
+            Reaction::Sends(requested.len())
         } else {
             Reaction::Stores { is_newer }
         });
-        if !sends.is_empty() {
-            self.out.send(from, Message::Updates { updates: sends, wants: SmallVec::new() });
+        if !requested.is_empty() {
+            self.out.send(from, Message::Updates { updates: requested, wants: SmallVec::new() });
         }
     }
 }

@@ -1,6 +1,10 @@
 //! Byzantine message forgery and bit flips for gossip.
 //!
 //! A Byzantine node can fabricate any version and value, but cannot forge a client's signature.
+//!
+//! `LieKind` selects the forgery: `Value` fabricates a value, `Contrary` fabricates a delete, and
+//! `Denial` withholds updates. A `Claim` is a value with its version, and `DELETED` is the value of
+//! a tombstone.
 
 use smallvec::SmallVec;
 
@@ -22,34 +26,36 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
     if signer.lie_kind() == LieKind::Denial {
         return forge_denial(msg);
     }
-    let lie = |update: &Update| forge_update(signer, update);
+    let forged = |update: &Update| forge_update(signer, update);
     match msg {
         Message::Rumours { updates, asks } => {
-            Some(Message::Rumours { updates: updates.iter().map(lie).collect(), asks: *asks })
+            Some(Message::Rumours { updates: updates.iter().map(forged).collect(), asks: *asks })
         }
         Message::Updates { updates, wants } => Some(Message::Updates {
-            updates: updates.iter().map(lie).collect(),
+            updates: updates.iter().map(forged).collect(),
             wants: wants.clone(),
         }),
         // A digest (`Compare`) has no values to falsify, so send a forged update instead of it.
         Message::Compare { .. } => {
-            let updates: Batch =
-                state.items.iter().take(1).map(|(k, i)| lie(&i.update(*k))).collect();
-            let has_updates = !updates.is_empty();
-            has_updates.then_some(Message::Updates { updates, wants: SmallVec::new() })
+            let (key, item) = state.items.iter().next()?;
+            let updates = Batch::from_buf([forged(&item.update(*key))]);
+            Some(Message::Updates { updates, wants: SmallVec::new() })
         }
         Message::Ask | Message::Feedback { .. } => None,
     }
 }
 
 /// Forges an update whose version is high enough to override the real one. The forged update
-/// normally has a made-up value. With `LieKind::Contrary`, it is a delete instead, unless the real
-/// update is already a delete.
+/// normally has a fabricated value. With `LieKind::Contrary`, it is a delete instead, unless the
+/// real update is already a delete.
 fn forge_update(signer: &ByzantineSigner, update: &Update) -> Update {
     let Claim { version, value } = update.claim;
-    let contrary = signer.lie_kind() == LieKind::Contrary && value != DELETED;
-    let value = if contrary { DELETED } else { value % FORGED_VALUE_OFFSET + FORGED_VALUE_OFFSET };
+    let forges_delete = signer.lie_kind() == LieKind::Contrary && value != DELETED;
+    // The remainder keeps a value that is already forged from growing with each forgery.
+    let value =
+        if forges_delete { DELETED } else { value % FORGED_VALUE_OFFSET + FORGED_VALUE_OFFSET };
     let by = signer.me().node().unwrap_or(version.by);
+
     // Move the timestamp ahead so that the forged update wins. Real timestamps are below
     // `FORGED_VERSION_OFFSET`, so a larger one is already forged and is left as it is.
     let stamp = if version.stamp < FORGED_VERSION_OFFSET.0 {
@@ -69,7 +75,7 @@ fn forge_denial(msg: &Message) -> Option<Message> {
         Message::Feedback { heard } => {
             let heard = heard
                 .iter()
-                .map(|heard| RumourFeedback { already_known: true, ..*heard })
+                .map(|feedback| RumourFeedback { already_known: true, ..*feedback })
                 .collect();
             Some(Message::Feedback { heard })
         }
@@ -80,14 +86,19 @@ fn forge_denial(msg: &Message) -> Option<Message> {
     }
 }
 
-/// Flips a bit of a value in memory, on disk or in a message.
+/// Flips a bit of a value in memory, on disk or in a message. Returns whether there was a value.
+///
+/// `bit` selects both the value (`bit / FLIPPABLE_BITS`, wrapping around) and the bit within it
+/// (`bit % FLIPPABLE_BITS`).
 pub(super) fn flip_bit(what: Flip<'_, Gossip>, bit: u64) -> bool {
     match what {
         Flip::State(state) => flip_item(&mut state.items, bit),
         Flip::Stable(stable) => flip_item(&mut stable.items, bit),
         Flip::Msg(Message::Rumours { updates, .. } | Message::Updates { updates, .. }) => {
             let index = (bit / FLIPPABLE_BITS % updates.len().max(1) as u64) as usize;
-            updates.get_mut(index).is_some_and(|update| flip_value(&mut update.claim, bit))
+            let Some(update) = updates.get_mut(index) else { return false };
+            flip_value(&mut update.claim, bit);
+            true
         }
         Flip::Msg(_) => false,
     }
@@ -96,10 +107,11 @@ pub(super) fn flip_bit(what: Flip<'_, Gossip>, bit: u64) -> bool {
 fn flip_item(items: &mut imbl::OrdMap<u64, Item>, bit: u64) -> bool {
     let index = (bit / FLIPPABLE_BITS % items.len().max(1) as u64) as usize;
     let Some(key) = items.keys().nth(index).copied() else { return false };
-    items.get_mut(&key).is_some_and(|item| flip_value(&mut item.claim, bit))
+    let Some(item) = items.get_mut(&key) else { return false };
+    flip_value(&mut item.claim, bit);
+    true
 }
 
-fn flip_value(claim: &mut Claim, bit: u64) -> bool {
+fn flip_value(claim: &mut Claim, bit: u64) {
     claim.value ^= 1 << (bit % FLIPPABLE_BITS);
-    true
 }

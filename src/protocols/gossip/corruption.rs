@@ -1,29 +1,40 @@
-//! Counts the nodes that hold a corrupt copy of one update, as the trace goes on.
+//! Tracks which nodes hold a corrupt copy of one update, while reading the trace in order.
+//!
+//! A copy is *corrupt* if it has the update's key and timestamp, but a value that no client wrote.
+//! Each `Record` is one event in the trace. A node emits a `Holds` event whenever it stores a
+//! version of a key, and `Record::who` is that node.
 
 use std::collections::BTreeSet;
 
 use crate::sim::names::RunNames;
 use crate::sim::{Address, EventKind, ProtocolEvent, Record, StoredVersion};
 
-/// A bit flip changes the value of an update, and leaves its key and its timestamp.
+/// The corrupt copies of one update. Its key and timestamp identify them, because a bit flip
+/// changes only the value.
 pub(crate) struct CorruptCopies<'a> {
     pub key: u64,
     pub stamp: u64,
+    /// Knows which values the clients wrote. Any other value is corrupt.
     pub names: RunNames<'a>,
+    /// The nodes that hold a corrupt copy after the records observed so far.
     pub holders: BTreeSet<Address>,
 }
 
 impl CorruptCopies<'_> {
     /// Returns whether a node stores a corrupt copy in this record.
     pub fn is_stored_in(&self, record: &Record) -> bool {
-        self.stored(record).is_some_and(|held| {
-            held.version.0 == self.stamp && !self.names.is_written(held.key, held.value)
-        })
+        let Some(stored) = self.stored_version(record) else { return false };
+        let (stamp, _writer) = stored.version;
+        stamp == self.stamp && !self.names.is_written(stored.key, stored.value)
     }
 
     /// Updates the holders. A later update of the key replaces a corrupt copy.
     pub fn observe(&mut self, record: &Record) {
-        let (Some(node), Some(_)) = (record.who, self.stored(record)) else { return };
+        let Some(node) = record.who else { return };
+        if self.stored_version(record).is_none() {
+            return;
+        }
+
         if self.is_stored_in(record) {
             self.holders.insert(node);
         } else {
@@ -31,9 +42,12 @@ impl CorruptCopies<'_> {
         }
     }
 
-    fn stored(&self, record: &Record) -> Option<StoredVersion> {
+    /// Returns the version of the key that a node stores in this record, if any.
+    fn stored_version(&self, record: &Record) -> Option<StoredVersion> {
         match record.what {
-            EventKind::Noted(ProtocolEvent::Holds(held)) if held.key == self.key => Some(held),
+            EventKind::Noted(ProtocolEvent::Holds(stored)) if stored.key == self.key => {
+                Some(stored)
+            }
             _ => None,
         }
     }

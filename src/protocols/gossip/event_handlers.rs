@@ -1,12 +1,20 @@
 //! A gossip node's event dispatch, and the logic shared by rumour mongering and anti-entropy.
+//!
+//! A `Claim` is a value with its version, and a `seal` is the client's signature on it. A *death
+//! certificate* is a tombstone. The *hot* rumours are the updates that a node is still spreading.
+//! `has_rules_of_0_7` selects older behaviour, to replay runs recorded by faultlab 0.7 or earlier.
+//!
+//! A client's write gets a new version (`write`), and a peer's update is compared with the stored
+//! one (`merge`). Either then goes to `store`, which saves it and starts spreading it. A
+//! `Contained` trace event says that a mechanism stopped an error from spreading.
 
 use super::message::{Batch, Claim, Message, Update, Version};
 use super::state::{Delta, Hot, Item, State};
 use super::{Gossip, HOT_MAX, Timer, UPDATES_MAX};
-use crate::sim::DecisionKind;
 use crate::sim::client::DELETED;
 use crate::sim::{
-    Address, CallId, Event, Instant, Op, Outbox, Outcome, ProtocolEvent, Reaction, Role, Span,
+    Address, CallId, DecisionKind, Event, Instant, Op, Outbox, Outcome, ProtocolEvent, Reaction,
+    Role, Span, StoredVersion,
 };
 
 /// The context for handling one event.
@@ -41,8 +49,8 @@ impl<'a> Step<'a> {
     pub fn handle(mut self, event: Event<Gossip>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
-            Event::Timeout(Timer::Rumour) => self.rumour_due(),
-            Event::Timeout(Timer::Exchange) => self.exchange_due(),
+            Event::Timeout(Timer::Rumour) => self.on_rumour_timer(),
+            Event::Timeout(Timer::Exchange) => self.on_exchange_timer(),
             Event::Request { call, op } => self.on_client_request(call, op),
             Event::Saved(_) => {}
         }
@@ -52,6 +60,7 @@ impl<'a> Step<'a> {
     }
 
     fn deliver(&mut self, from: Address, msg: Message) {
+        // Accept gossip only from members of the group.
         if from.node().is_none_or(|node| node > self.gossip.nodes) {
             return;
         }
@@ -60,7 +69,7 @@ impl<'a> Step<'a> {
             Message::Ask => self.on_pull(from),
             Message::Feedback { heard } => self.on_feedback(&heard),
             Message::Compare { first, last, lines, pulls, pushes } => {
-                self.on_digest(from, (first, last), &lines, pulls, pushes);
+                self.on_digest(from, &(first..=last), &lines, pulls, pushes);
             }
             Message::Updates { updates, wants } => self.on_updates(from, &updates, &wants),
         }
@@ -88,13 +97,14 @@ impl<'a> Step<'a> {
             // delete.
             if self.state.items.contains_key(&key) {
                 self.remove(key);
-                let by = Address::Node(version.by);
-                let held = crate::sim::StoredVersion { key, version: (version.stamp, by), value };
-                self.out.note(ProtocolEvent::Holds(held));
+                let writer = Address::Node(version.by);
+                let deleted = StoredVersion { key, version: (version.stamp, writer), value };
+                self.out.note(ProtocolEvent::Holds(deleted));
                 self.out.decide(DecisionKind::ForgetsDelete { key, had_tombstone: false });
             }
             return;
         }
+
         let seal =
             if self.gossip.spec.update_signatures { self.out.signed_request() } else { None };
         self.store(&Update { key, claim: Claim { version, value }, seal });
@@ -109,16 +119,21 @@ impl<'a> Step<'a> {
 
     /// Merges an update from a peer, storing it if it is newer and valid.
     pub fn merge(&mut self, from: Address, update: &Update) -> MergeResult {
-        let stored = self.state.items.get(&update.key);
-        if let Some(item) = stored.filter(|item| item.claim >= update.claim) {
+        // If the stored claim is at least as new, keep it. It remains only to note whether a
+        // tombstone has blocked an old value, and whether the sender is told that its update was
+        // new.
+        if let Some(item) = self.state.items.get(&update.key)
+            && item.claim >= update.claim
+        {
             if !update.claim.is_certificate()
                 && self.blocks_resurrection(item, update.key, update.claim.version)
             {
                 self.stale_sender = Some(from);
             }
-            let fresh = item.claim == update.claim && self.arrived_this_round(item.learnt);
-            return if fresh { MergeResult::New } else { MergeResult::Known };
+            let counts_as_new = item.claim == update.claim && self.arrived_this_round(item.learnt);
+            return if counts_as_new { MergeResult::New } else { MergeResult::Known };
         }
+
         if self.gossip.spec.update_signatures && !update.is_sealed() {
             self.out.note(ProtocolEvent::Contained { by: "update signature", from });
             return MergeResult::Rejected;
@@ -153,14 +168,19 @@ impl<'a> Step<'a> {
     fn store(&mut self, update: &Update) {
         let Update { key, claim, seal } = *update;
         let item = Item { claim, seal, learnt: self.round_clock() };
-        let before = self.state.items.insert(key, item);
-        if let Some(old) = before.filter(|old| old.claim.is_certificate()) {
+        let replaced = self.state.items.insert(key, item);
+
+        // Keep the index of tombstones in step with the store.
+        if let Some(old) = replaced
+            && old.claim.is_certificate()
+        {
             self.state.certificates.remove(&(old.claim.version, key));
         }
         if claim.is_certificate() {
             self.state.certificates.insert((claim.version, key), ());
         }
         self.state.newest = self.state.newest.max(claim.version);
+
         self.out.save(Delta::Put(key, item));
         self.out.note(ProtocolEvent::Holds(update.held()));
         self.start_spreading(key);
@@ -174,7 +194,7 @@ impl<'a> Step<'a> {
         self.out.save(Delta::Drop(key));
     }
 
-    /// Removes expired death certificates (§2).
+    /// Removes expired death certificates, oldest first (Demers et al., §2).
     pub fn expire_death_certificates(&mut self) {
         let now = self.out.now().0;
         let retention = self.gossip.spec.certificate_life.0;
@@ -183,14 +203,17 @@ impl<'a> Step<'a> {
                 return;
             }
             self.state.certificates.remove(&(version, key));
-            let item = self.state.items.get(&key).map(|item| item.claim);
-            if item.is_some_and(|claim| claim.is_certificate() && claim.version == version) {
+            // Remove the item only if it still is the tombstone that the index entry refers to.
+            let stored = self.state.items.get(&key).map(|item| item.claim);
+            if stored.is_some_and(|claim| claim.is_certificate() && claim.version == version) {
                 self.out.decide(DecisionKind::ForgetsDelete { key, had_tombstone: true });
                 self.remove(key);
             }
         }
     }
 
+    /// Makes `key` a hot rumour, or resets its counters if it already is one. If there are too many
+    /// rumours, the update is left to anti-entropy.
     fn start_spreading(&mut self, key: u64) {
         if !self.gossip.spec.rumours {
             return;
@@ -202,6 +225,7 @@ impl<'a> Step<'a> {
         if self.state.hot.len() >= HOT_MAX {
             return;
         }
+
         if self.state.hot.is_empty() {
             self.out.note(ProtocolEvent::Role { role: Role::Spreader, epoch: 0 });
         }
@@ -224,24 +248,26 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Returns whether the time `learnt`, at which this node received an update, falls in the
-    /// current gossip round. Such an update still counts as new to this node. Always `false` unless
-    /// the `synchronous` setting is on.
-    pub fn arrived_this_round(&self, learnt: Instant) -> bool {
+    /// Returns whether the time at which this node received an update falls in the current gossip
+    /// round. Such an update still counts as new to this node. Always `false` unless the
+    /// `synchronous` setting is on.
+    pub fn arrived_this_round(&self, received_at: Instant) -> bool {
         let spec = &self.gossip.spec;
-        let cycle = if spec.rumours { spec.period.0 } else { spec.exchange_period.0 };
-        spec.synchronous && learnt.0 / cycle == self.round_clock().0 / cycle
+        let round_length = if spec.rumours { spec.period.0 } else { spec.exchange_period.0 };
+        spec.synchronous && received_at.0 / round_length == self.round_clock().0 / round_length
     }
 
     /// Returns whether this node keeps an item from its peers until the next round. It never does
     /// so with its own writes, because a key that is written in every round would not spread.
     pub fn withholds(&self, item: &Item) -> bool {
-        let is_own = item.claim.version.by == self.state.me && !self.out.has_rules_of_0_7();
-        !is_own && self.arrived_this_round(item.learnt)
+        // Replays of old recordings make no exception for local writes.
+        let is_local_write = item.claim.version.by == self.state.me && !self.out.has_rules_of_0_7();
+        !is_local_write && self.arrived_this_round(item.learnt)
     }
 
-    /// Returns the time by which rounds are counted. A wall clock that is set back far enough stands
-    /// still at zero, and its round would never end. The monotonic clock then takes its place.
+    /// Returns the time by which rounds are counted, normally the wall clock. A fault can set that
+    /// clock so far back that it stays at zero, and the round would then never end. Use the
+    /// monotonic clock in that case, except in replays of old recordings.
     fn round_clock(&self) -> Instant {
         match self.out.now() {
             Instant::ZERO if !self.out.has_rules_of_0_7() => self.out.monotonic(),
@@ -257,17 +283,26 @@ impl<'a> Step<'a> {
 
     /// Picks a peer uniformly at random, or returns `None` if there are no other nodes.
     pub fn random_peer(&mut self) -> Option<Address> {
-        let others = u64::from(self.gossip.nodes).checked_sub(1).filter(|others| *others > 0)?;
-        let drawn = self.out.draw(&(1..=others)) as u16;
+        if self.gossip.nodes <= 1 {
+            return None;
+        }
+        let peer_count = u64::from(self.gossip.nodes - 1);
+        let drawn = self.out.draw(&(1..=peer_count)) as u16;
+        // Skip this node's own number.
         Some(Address::Node(if drawn >= self.state.me { drawn + 1 } else { drawn }))
     }
 
     /// Arms `timer` to fire at the next multiple of `period`, plus this node's own timer offset
     /// (`phase`).
+    ///
+    /// With a period of 100 ms and an offset of 30 ms, the timer fires at 30 ms, 130 ms, 230 ms and
+    /// so on.
     pub fn arm_periodic(&mut self, timer: Timer, period: Span) {
-        let since = self.round_clock().0.wrapping_sub(self.state.phase % period.0);
-        let since = since.wrapping_add(period.0) % period.0;
-        let wait = Span(period.0 - since);
+        // The subtraction wraps if the clock is still below the offset. Adding a period undoes
+        // that.
+        let shifted_now = self.round_clock().0.wrapping_sub(self.state.phase % period.0);
+        let into_period = shifted_now.wrapping_add(period.0) % period.0;
+        let wait = Span(period.0 - into_period);
         self.out.arm(timer, wait..=wait);
     }
 }

@@ -1,4 +1,8 @@
-//! The facts that gossip declares to the rest of the program.
+//! Describes gossip to the UI and the analysis code, which work with any protocol.
+//!
+//! `FACTS` is a table of properties and callbacks. The callbacks interpret a `Record`, which is one
+//! event in the trace, or a `MessageSummary`, which is a message's kind and up to four of its
+//! fields. A `Topic` is the activity that an event belongs to. The UI shows one topic at a time.
 
 use std::any::Any;
 
@@ -17,18 +21,21 @@ pub(crate) static FACTS: Facts = Facts {
     label: super::message::label,
     message,
     timer_names: &["rumour", "exchange"],
-    own_state: super::diagram::own_state,
+    detailed_diagram: super::diagram::own_state,
     topic,
     acts_over_seconds: true,
     ..Facts::NEUTRAL
 };
 
+/// Returns the update that a record stores or sends. A message whose summary names no update, such
+/// as a digest, is background traffic.
 fn topic(record: &Record) -> Option<Topic> {
     match record.what {
-        EventKind::Noted(ProtocolEvent::Holds(it)) => {
-            Some(Topic::Update { key: it.key, stamp: it.version.0 })
+        EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+            let (stamp, _writer) = stored.version;
+            Some(Topic::Update { key: stored.key, stamp })
         }
-        // A summary names only the first of the updates in its message.
+        // The summary of a `Rumours` message names only the first of its updates.
         EventKind::Sent { .. } => Some(match field(record, "key").zip(field(record, "stamp")) {
             Some((key, stamp)) => Topic::Update { key, stamp },
             None => Topic::Background,
@@ -37,20 +44,25 @@ fn topic(record: &Record) -> Option<Topic> {
     }
 }
 
+/// Returns the fault that a node notices in a record, if any. Besides the signs common to all
+/// protocols, a node blames the sender of an update with a bad signature.
 fn notices(record: &Record) -> Option<Notice> {
-    let (of, sign) = match record.what {
+    let (blamed, sign) = match record.what {
         EventKind::Noted(ProtocolEvent::Contained { by: "update signature", from }) => {
             (Some(from), Sign::RejectsMessage)
         }
         _ => return Notice::common(record),
     };
-    Notice::at(record, of, sign)
+    Notice::at(record, blamed, sign)
 }
 
+/// Classifies a message as one that spreads updates, or as housekeeping. An `Updates` message
+/// without updates, such as one that only requests keys, is housekeeping.
 fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
     let mut facts = MessageFacts::default();
+    let [update_count, ..] = message.values;
     match message.kind.name {
-        "Updates" if message.values[0] == 0 => facts.purpose = Purpose::Background,
+        "Updates" if update_count == 0 => facts.purpose = Purpose::Background,
         "Rumours" | "Updates" => facts.tally = Some(Tally::Spread),
         "Ask" | "Feedback" | "Compare" => facts.purpose = Purpose::Background,
         _ => {}
@@ -58,11 +70,12 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
     facts
 }
 
+/// Lists the values that a message carries, so that the UI can name them.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
     let (Message::Rumours { updates, .. } | Message::Updates { updates, .. }) =
         message.downcast_ref()?
     else {
         return None;
     };
-    Some(Contents::about(updates.iter().map(|it| Item::value(it.claim.value))))
+    Some(Contents::about(updates.iter().map(|update| Item::value(update.claim.value))))
 }

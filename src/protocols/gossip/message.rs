@@ -1,4 +1,8 @@
 //! Messages of the gossip protocol.
+//!
+//! Rumour mongering uses `Rumours`, `Ask` and `Feedback` to spread recent updates. Anti-entropy
+//! uses `Compare` and `Updates` to reconcile whole stores. Section numbers refer to Demers et al.,
+//! "Epidemic algorithms for replicated database maintenance".
 
 use std::fmt;
 
@@ -60,8 +64,8 @@ impl Update {
     pub fn is_sealed(&self) -> bool {
         self.seal.is_some_and(|seal| {
             let (call, op) = *seal.value();
-            let asked = Op::Write { key: self.key, value: self.claim.value };
-            seal.signer() == call.client && op == asked
+            let expected = Op::Write { key: self.key, value: self.claim.value };
+            seal.signer() == call.client && op == expected
         })
     }
 
@@ -164,16 +168,19 @@ pub static UPDATES: MessageKind = MessageKind {
 
 impl Message {
     /// Returns the message's summary for the trace.
+    /// Its four numbers are the values of the kind's `fields`, padded with zeros.
     pub fn detail(&self) -> MessageSummary {
         match self {
             Message::Rumours { updates, .. } => {
-                let first = updates.first().map_or((0, 0), |u| (u.key, u.claim.version.stamp));
-                MessageSummary::new(&RUMOURS, [updates.len() as u64, first.0, first.1, 0])
+                let first = updates.first();
+                let key = first.map_or(0, |update| update.key);
+                let stamp = first.map_or(0, |update| update.claim.version.stamp);
+                MessageSummary::new(&RUMOURS, [updates.len() as u64, key, stamp, 0])
             }
             Message::Ask => MessageSummary::new(&ASK, [0; 4]),
             Message::Feedback { heard } => {
-                let knew = heard.iter().filter(|heard| heard.already_known).count() as u64;
-                MessageSummary::new(&FEEDBACK, [heard.len() as u64, knew, 0, 0])
+                let known = heard.iter().filter(|feedback| feedback.already_known).count() as u64;
+                MessageSummary::new(&FEEDBACK, [heard.len() as u64, known, 0, 0])
             }
             Message::Compare { lines, .. } => {
                 MessageSummary::new(&COMPARE, [lines.len() as u64, 0, 0, 0])

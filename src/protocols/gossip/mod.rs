@@ -15,6 +15,7 @@
 //! | `anti_entropy.rs` | comparing whole stores |
 //! | `byzantine.rs` | message forgery and bit flips |
 //! | `corruption.rs` | which nodes hold a corrupt copy of an update |
+//! | `diagram.rs` | the chart of an update's spread |
 //! | `status_report.rs` | status summary and inspector report |
 //!
 //! # The problem
@@ -143,7 +144,7 @@ impl ExchangeDirection {
 /// Configuration of the gossip protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch that a reader turns by name")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch that users set by name")]
 pub struct GossipSpec {
     /// Whether rumour mongering is enabled (§1.4).
     pub rumours: bool,
@@ -282,9 +283,12 @@ impl Protocol for Gossip {
 
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Gossip>) -> State {
         let me = me.node().expect("only members of the group run the protocol");
-        let longest = self.spec.period.max(self.spec.exchange_period).0;
-        let phase = if self.spec.synchronous { 0 } else { out.draw(&(0..=longest - 1)) };
-        let state = State::new(me, phase, disk.cloned().unwrap_or_default());
+        // Draw a random offset for this node's timers, so that the nodes gossip at different
+        // moments. Each timer uses the offset modulo its own period.
+        let longest_period = self.spec.period.max(self.spec.exchange_period).0;
+        let phase = if self.spec.synchronous { 0 } else { out.draw(&(0..=longest_period - 1)) };
+        let mut state = State::new(me, phase, disk.cloned().unwrap_or_default());
+
         if disk.is_some() {
             // This is a restart. Tell the correctness checks (oracles) which items were on disk.
             out.note(ProtocolEvent::Found(
@@ -292,7 +296,7 @@ impl Protocol for Gossip {
             ));
         }
         out.note(ProtocolEvent::Role { role: Role::Listener, epoch: 0 });
-        let mut state = state;
+
         let mut step = Step::new(self, &mut state, out);
         step.arm_exchange();
         step.arm_rumour();

@@ -1,24 +1,33 @@
 //! Rumour mongering: a node sends a new update to random peers until too many of them already have
 //! it (Demers et al., §1.4).
+//!
+//! A rumour is *hot* while the node spreads it. A send is *redundant* if the recipient already had
+//! the update. Each rumour counts its redundant sends in `vain`, and its flags `useful` and
+//! `useless` record whether the current period had a send that was new, or one that was redundant.
+//!
+//! The rumour timer ends each period: the node drops the rumours that were redundant too often, and
+//! then contacts one random peer. It *pushes* its own rumours, *pulls* the peer's, or both. The
+//! recipient's `Feedback` sets the two flags.
 
 use smallvec::SmallVec;
 
 use super::Timer;
 use super::event_handlers::{MergeResult, Step};
-use super::message::{Message, RumourFeedback, Update};
+use super::message::{Batch, Message, RumourFeedback, Update};
 use super::state::Hot;
-use crate::sim::DecisionKind;
-use crate::sim::{Address, Reaction};
+use crate::sim::{Address, DecisionKind, Reaction};
 
 impl Step<'_> {
     /// Arms the rumour timer if the node has rumours to spread or is configured to pull them from
     /// peers.
     pub fn arm_rumour(&mut self) {
         let spec = &self.gossip.spec;
-        // The node keeps its rumours while `rumours` is off, and must be ready to send them again.
+        // A node keeps its rumours if the user turns the `rumours` setting off. Keep the timer
+        // running then, so that sending resumes once the setting is on again. Replays of runs
+        // recorded by faultlab 0.7 or earlier let the timer stop.
         let may_push = !self.state.hot.is_empty() && (spec.rumours || !self.out.has_rules_of_0_7());
-        let wanted = may_push || (spec.rumours && spec.rumour.pulls());
-        if wanted && !self.state.armed {
+        let may_pull = spec.rumours && spec.rumour.pulls();
+        if (may_push || may_pull) && !self.state.armed {
             self.state.armed = true;
             self.arm_periodic(Timer::Rumour, spec.period);
         }
@@ -26,19 +35,20 @@ impl Step<'_> {
 
     /// Handles the rumour timer: drops rumours that peers already know, then sends rumours to a
     /// random peer or requests them from it.
-    pub fn rumour_due(&mut self) {
+    pub fn on_rumour_timer(&mut self) {
         self.state.armed = false;
         self.lose_interest();
-        let way = self.gossip.spec.rumour;
-        let should_push = way.pushes() && !self.state.hot.is_empty();
+
+        let direction = self.gossip.spec.rumour;
+        let should_push = direction.pushes() && !self.state.hot.is_empty();
         if self.gossip.spec.rumours
-            && (should_push || way.pulls())
+            && (should_push || direction.pulls())
             && let Some(to) = self.random_peer()
         {
-            if way.pushes() {
+            if direction.pushes() {
                 let updates = self.updates_of(self.state.hot.iter().map(|hot| hot.key));
                 self.count_sends(&updates);
-                self.out.send(to, Message::Rumours { updates, asks: way.pulls() });
+                self.out.send(to, Message::Rumours { updates, asks: direction.pulls() });
             } else {
                 self.out.send(to, Message::Ask);
             }
@@ -46,8 +56,11 @@ impl Step<'_> {
         self.arm_rumour();
     }
 
-    /// Counts the rumours in one message, which may have no room for all. If feedback is disabled,
-    /// recipients never say whether a rumour was new, so every send is also marked as redundant.
+    /// Adds the rumours of one message to the total sent (`State::told`). A message may not have
+    /// room for all hot rumours, so only those in `sent` count.
+    ///
+    /// If feedback is disabled, recipients never say whether a rumour was new, so every send is
+    /// also marked as redundant.
     fn count_sends(&mut self, sent: &[Update]) {
         self.state.told += sent.len() as u64;
         if !self.gossip.spec.feedback {
@@ -57,107 +70,118 @@ impl Step<'_> {
         }
     }
 
-    /// Stops spreading a rumour once it has been sent redundantly too often.
-    ///
-    /// Redundant sends are counted per gossip period. A period adds at most one to a rumour's
-    /// count, and adds nothing if any recipient found the rumour new.
+    /// Stops spreading each rumour that has been sent redundantly too often.
     fn lose_interest(&mut self) {
         let count_before = self.state.hot.len();
-        let spec = &self.gossip.spec;
-        let (counter, k, reset) = (spec.counter, spec.k, spec.reset);
-        let out = &mut *self.out;
-        let stays = |hot: &mut Hot| {
-            let useful = std::mem::take(&mut hot.useful);
-            let useless = std::mem::take(&mut hot.useless);
-            if useful {
-                if reset {
-                    hot.vain = 0;
-                }
-                return true;
-            }
-            if !useless {
-                return true;
-            }
-            let stays = if counter {
-                hot.vain += 1;
-                hot.vain < k
+        // Move the rumours that stay hot to the front of the list, and then cut off the remainder.
+        let mut still_hot_count = 0;
+        for index in 0..count_before {
+            let rumour = self.state.hot[index];
+            if let Some(still_hot) = self.end_period(rumour) {
+                self.state.hot[still_hot_count] = still_hot;
+                still_hot_count += 1;
             } else {
-                out.draw(&(1..=u64::from(k))) > 1
-            };
-            if !stays {
-                out.decide(DecisionKind::DropsRumour(hot.key));
+                self.out.decide(DecisionKind::DropsRumour(rumour.key));
             }
-            stays
-        };
-        self.state.hot.retain_mut(stays);
+        }
+        self.state.hot.truncate(still_hot_count);
         self.report_if_done_spreading(count_before);
     }
 
-    /// Handles received rumours: merges them and sends feedback. If `asks` is set, also replies
-    /// with the rumours that this node is spreading.
-    pub fn on_rumours(&mut self, from: Address, updates: &[Update], asks: bool) {
-        let mut heard: SmallVec<[RumourFeedback; 1]> = SmallVec::new();
-        let own = if asks { self.pull_reply() } else { None };
+    /// Returns a rumour's state for the next gossip period, or `None` if the node loses interest.
+    ///
+    /// Redundant sends are counted per period. A period adds at most one to a rumour's count, and
+    /// adds nothing if any recipient found the rumour new.
+    fn end_period(&mut self, rumour: Hot) -> Option<Hot> {
+        let spec = &self.gossip.spec;
+        let Hot { key, vain: mut redundant_sends, useful: was_new, useless: was_redundant } =
+            rumour;
+        let mut loses_interest = false;
+        if was_new {
+            if spec.reset {
+                redundant_sends = 0;
+            }
+        } else if was_redundant {
+            if spec.counter {
+                redundant_sends += 1;
+                loses_interest = redundant_sends >= spec.k;
+            } else {
+                // Toss a coin that has a probability of 1/k.
+                loses_interest = self.out.draw(&(1..=u64::from(spec.k))) == 1;
+            }
+        }
+        if loses_interest { None } else { Some(Hot { vain: redundant_sends, ..Hot::new(key) }) }
+    }
+
+    /// Handles received rumours: merges them and sends feedback. If the sender pulls, also replies
+    /// with the rumours that this node was already spreading.
+    pub fn on_rumours(&mut self, from: Address, updates: &[Update], sender_pulls: bool) {
+        // Select the reply before merging, so that it does not return the sender's own rumours as
+        // news.
+        let reply = if sender_pulls { self.prepare_pull_reply() } else { Batch::new() };
+
+        let mut feedback: SmallVec<[RumourFeedback; 1]> = SmallVec::new();
         for update in updates {
-            let merged = self.merge(from, update);
-            if merged != MergeResult::Rejected {
-                let (key, version) = (update.key, update.claim.version);
-                heard.push(RumourFeedback {
-                    key,
-                    version,
-                    already_known: merged == MergeResult::Known,
+            let result = self.merge(from, update);
+            if result != MergeResult::Rejected {
+                feedback.push(RumourFeedback {
+                    key: update.key,
+                    version: update.claim.version,
+                    already_known: result == MergeResult::Known,
                 });
             }
         }
-        self.out.react(match &own {
-            Some(Message::Rumours { updates: own, .. }) if updates.is_empty() => {
-                Reaction::Sends(own.len())
-            }
-            _ if updates.is_empty() => Reaction::Sends(0),
-            _ => Reaction::Stores { is_newer: heard.iter().any(|it| !it.already_known) },
-        });
-        if self.gossip.spec.feedback && !heard.is_empty() {
-            self.out.send(from, Message::Feedback { heard });
+
+        // Tell the UI what the message caused. One without rumours is only a request for them.
+        if updates.is_empty() {
+            self.out.react(Reaction::Sends(reply.len()));
+        } else {
+            let is_newer = feedback.iter().any(|entry| !entry.already_known);
+            self.out.react(Reaction::Stores { is_newer });
         }
-        if let Some(own) = own {
-            self.out.send(from, own);
+        if self.gossip.spec.feedback && !feedback.is_empty() {
+            self.out.send(from, Message::Feedback { heard: feedback });
         }
+        self.send_pull_reply(from, reply);
     }
 
     /// Replies to a peer's request for rumours with the ones that this node is spreading.
     pub fn on_pull(&mut self, from: Address) {
-        let own = self.pull_reply();
-        let count =
-            if let Some(Message::Rumours { updates, .. }) = &own { updates.len() } else { 0 };
-        self.out.react(Reaction::Sends(count));
-        if let Some(own) = own {
-            self.out.send(from, own);
-        }
+        let reply = self.prepare_pull_reply();
+        self.out.react(Reaction::Sends(reply.len()));
+        self.send_pull_reply(from, reply);
     }
 
-    /// Builds the reply to a peer that asked for this node's rumours. Returns `None` if there are
-    /// none to send.
-    fn pull_reply(&mut self) -> Option<Message> {
-        let known = |key: &u64| self.state.items.get(key).is_some_and(|item| !self.withholds(item));
-        let updates = self.updates_of(self.state.hot.iter().map(|hot| hot.key).filter(known));
-        if updates.is_empty() {
-            return None;
-        }
+    /// Selects the rumours for a peer that asked for them, and counts them as sent.
+    fn prepare_pull_reply(&mut self) -> Batch {
+        let may_send =
+            |key: &u64| self.state.items.get(key).is_some_and(|item| !self.withholds(item));
+        let updates = self.updates_of(self.state.hot.iter().map(|hot| hot.key).filter(may_send));
         self.count_sends(&updates);
-        Some(Message::Rumours { updates, asks: false })
+        updates
+    }
+
+    fn send_pull_reply(&mut self, to: Address, updates: Batch) {
+        if !updates.is_empty() {
+            self.out.send(to, Message::Rumours { updates, asks: false });
+        }
     }
 
     /// Handles feedback on rumours that this node sent.
-    pub fn on_feedback(&mut self, heard: &[RumourFeedback]) {
-        self.out
-            .react(Reaction::NotesFeedback { was_known: heard.iter().all(|it| it.already_known) });
-        for RumourFeedback { key, version, already_known } in heard {
-            let current = self.state.items.get(key).is_some_and(|i| i.claim.version == *version);
-            let Some(hot) = self.state.hot.iter_mut().find(|hot| hot.key == *key && current) else {
-                continue;
-            };
-            hot.useless |= already_known;
-            hot.useful |= !already_known;
+    pub fn on_feedback(&mut self, feedback: &[RumourFeedback]) {
+        let was_known = feedback.iter().all(|entry| entry.already_known);
+        self.out.react(Reaction::NotesFeedback { was_known });
+
+        for RumourFeedback { key, version, already_known } in feedback {
+            // Ignore feedback on a version that this node has since replaced.
+            let is_current =
+                self.state.items.get(key).is_some_and(|item| item.claim.version == *version);
+            if is_current
+                && let Some(rumour) = self.state.hot.iter_mut().find(|hot| hot.key == *key)
+            {
+                rumour.useless |= already_known;
+                rumour.useful |= !already_known;
+            }
         }
     }
 }

@@ -1,5 +1,8 @@
 //! A gossip node's state: the durable key-value store, and the volatile list of rumours that it is
 //! spreading.
+//!
+//! A *death certificate* is a tombstone: an item that records a delete. A *digest* lists the
+//! versions in a store, so that two nodes can find their differences (anti-entropy).
 
 use imbl::OrdMap;
 
@@ -95,7 +98,7 @@ pub struct State {
     // `items` and `certificates` hold the data that survives a crash, because it is also on disk.
     /// The stored value and version of each key.
     pub items: OrdMap<u64, Item>,
-    /// Index of the death certificates in `items`, oldest first.
+    /// Index of the death certificates in `items`, as (version, key), oldest first.
     pub certificates: OrdMap<(Version, u64), ()>,
 
     // The remaining fields are kept only in memory.
@@ -114,8 +117,8 @@ pub struct State {
 impl State {
     /// Creates the state from the disk's contents.
     pub fn new(me: u16, phase: u64, disk: Stable) -> State {
-        let certificates = disk.items.iter().filter(|(_, item)| item.claim.is_certificate());
-        let certificates = certificates.map(|(key, item)| ((item.claim.version, *key), ()));
+        let tombstones = disk.items.iter().filter(|(_, item)| item.claim.is_certificate());
+        let certificates = tombstones.map(|(key, item)| ((item.claim.version, *key), ()));
         let newest = disk.items.values().map(|item| item.claim.version).max();
         State {
             me,
@@ -140,8 +143,8 @@ impl State {
         Address::Node(self.me)
     }
 
-    /// To stay cheap with many keys, this checks only the latest rumour and the next certificate to
-    /// expire.
+    /// Returns an invariant that this state violates, if any. To stay cheap with many keys, this
+    /// checks only the latest rumour and the next certificate to expire.
     pub(super) fn broken_invariant(&self) -> Option<&'static str> {
         if let Some(hot) = self.hot.last() {
             if !self.armed {
@@ -151,6 +154,7 @@ impl State {
                 return Some("a rumour is about a stored item, no newer than the newest version");
             }
         }
+
         let ((version, key), ()) = self.certificates.get_min()?;
         let claim = self.items.get(key).map(|item| item.claim);
         let is_stored =

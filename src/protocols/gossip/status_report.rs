@@ -1,45 +1,56 @@
 //! Builds a gossip node's status summary and its detailed report, for display in the UI.
+//!
+//! A *hot* rumour is an update that the node is still spreading. A node with any is a `Spreader`,
+//! and otherwise a `Listener`.
+
+use itertools::Itertools;
 
 use super::Gossip;
 use super::message::Version;
-use super::state::State;
+use super::state::{Hot, State};
 use crate::sim::{Address, NodeStatus, Report, Role};
 
 /// Maximum number of rumours that a node's report lists by key. The rest are only counted.
 const RUMOURS_LISTED_MAX: usize = 4;
 
 impl Gossip {
-    pub(super) fn node_status(s: &State) -> NodeStatus {
+    /// Fills in the status that all protocols share. Gossip has no log, so `length` is the number
+    /// of keys, and `decided` the number of hot rumours.
+    pub(super) fn node_status(state: &State) -> NodeStatus {
         NodeStatus {
-            role: if s.hot.is_empty() { Role::Listener } else { Role::Spreader },
+            role: if state.hot.is_empty() { Role::Listener } else { Role::Spreader },
             // Gossip has no epochs, so fill this field with the timestamp of the node's newest
             // update. The UI uses it to show which nodes have received that update.
-            epoch: s.newest.stamp,
+            epoch: state.newest.stamp,
             leader: None,
-            length: s.items.len() as u64,
-            decided: s.hot.len() as u64,
+            length: state.items.len() as u64,
+            decided: state.hot.len() as u64,
         }
     }
 
-    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
+    /// Builds the labelled rows of the report, and lists up to `rows` values of the store.
+    pub(super) fn node_report(&self, state: &State, rows: usize) -> Report {
         let mut lines = vec![
-            ("newest", describe_version(s.newest)),
-            ("keys", s.items.len().to_string()),
-            ("hot rumours", describe_hot_rumours(s)),
-            ("rumours sent", s.told.to_string()),
+            ("newest", describe_version(state.newest)),
+            ("keys", state.items.len().to_string()),
+            ("hot rumours", describe_hot_rumours(state)),
+            ("rumours sent", state.told.to_string()),
             ("rumours", self.describe_rumour_mode()),
             ("anti-entropy", self.describe_anti_entropy()),
         ];
-        if !s.certificates.is_empty() {
+        if !state.certificates.is_empty() {
             let retention = self.spec.certificate_life;
-            let count = s.certificates.len();
+            let count = state.certificates.len();
             lines.push(("tombstones", format!("{count}, each kept for {retention}")));
         }
-        let held = s.items.keys().filter_map(|key| Some((*key, s.read(*key)?)));
-        let store = held.take(rows).collect();
-        Report { glance: Gossip::node_status(s), rows: lines, log: Vec::new(), store }
+
+        let values = state.items.keys().filter_map(|key| Some((*key, state.read(*key)?)));
+        let store = values.take(rows).collect();
+        Report { glance: Gossip::node_status(state), rows: lines, log: Vec::new(), store }
     }
 
+    /// Names the variant in the terms of Demers et al., as in `push, feedback, counter, k = 2`,
+    /// followed by the period.
     fn describe_rumour_mode(&self) -> String {
         let spec = &self.spec;
         if !spec.rumours {
@@ -47,8 +58,8 @@ impl Gossip {
         }
         let feedback = if spec.feedback { "feedback" } else { "blind" };
         let counter = if spec.counter { "counter" } else { "coin" };
-        let (way, k, period) = (spec.rumour.word(), spec.k, spec.period);
-        format!("{way}, {feedback}, {counter}, k = {k}, every {period}")
+        let direction = spec.rumour.word();
+        format!("{direction}, {feedback}, {counter}, k = {}, every {}", spec.k, spec.period)
     }
 
     fn describe_anti_entropy(&self) -> String {
@@ -60,24 +71,32 @@ impl Gossip {
     }
 }
 
+/// Formats a version, whose timestamp is in microseconds: `written at 1.250s on n2`.
 fn describe_version(version: Version) -> String {
     if version == Version::default() {
         return "none".to_owned();
     }
-    let (seconds, millis) = (version.stamp / 1_000_000, version.stamp / 1_000 % 1_000);
+    let seconds = version.stamp / 1_000_000;
+    let millis = version.stamp / 1_000 % 1_000;
     format!("written at {seconds}.{millis:03}s on {}", Address::Node(version.by))
 }
 
-fn describe_hot_rumours(s: &State) -> String {
-    if s.hot.is_empty() {
+/// Lists the rumours that a node is still spreading.
+fn describe_hot_rumours(state: &State) -> String {
+    if state.hot.is_empty() {
         return "none".to_owned();
     }
-    let name = |hot: &super::state::Hot| match hot.vain {
-        0 => format!("k{}", hot.key),
-        vain => format!("k{} ({vain} already had it)", hot.key),
-    };
-    let named: Vec<String> = s.hot.iter().take(RUMOURS_LISTED_MAX).map(name).collect();
-    let more = s.hot.len().saturating_sub(RUMOURS_LISTED_MAX);
-    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    named.join(", ") + &more
+    let listed = state.hot.iter().take(RUMOURS_LISTED_MAX).map(describe_rumour).join(", ");
+    match state.hot.len().saturating_sub(RUMOURS_LISTED_MAX) {
+        0 => listed,
+        more => format!("{listed} and {more} more"),
+    }
+}
+
+/// Names the key of a rumour and its count of redundant sends (`vain`): `k1 (2 already had it)`.
+fn describe_rumour(rumour: &Hot) -> String {
+    match rumour.vain {
+        0 => format!("k{}", rumour.key),
+        redundant_sends => format!("k{} ({redundant_sends} already had it)", rumour.key),
+    }
 }

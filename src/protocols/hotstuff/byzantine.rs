@@ -1,4 +1,7 @@
 //! Byzantine message forgery and bit flips for `HotStuff`.
+//!
+//! The simulator passes a Byzantine node's outgoing messages through this file.
+//! `signer.sign(author, value)` returns `None` unless `author` is that node or colludes with it.
 
 use std::sync::Arc;
 
@@ -18,23 +21,28 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// It cannot forge a certificate, which needs other replicas' signatures.
 pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     match (msg, signer.lie_kind()) {
-        (Message::Prepare { block, .. }, lie_kind) => {
-            let last = state.chain.last().map(|decided| &decided.block);
-            let other = match (lie_kind, last) {
-                (LieKind::Denial, _) => return None,
-                (LieKind::Value, Some(last)) => block.replayed(last),
+        (
+            Message::Prepare { view, block, high, branch, entry },
+            LieKind::Contrary | LieKind::Value,
+        ) => {
+            // Before any block is decided there is nothing to replay, so `Value` acts as
+            // `Contrary`.
+            let forged = match state.chain.last() {
+                Some(last) if signer.lie_kind() == LieKind::Value => block.replayed(&last.block),
                 _ => block.contrary(),
             };
-            let mut lie = msg.clone();
-            if let Message::Prepare { block, .. } = &mut lie {
-                *block = other;
-            }
-            Some(lie)
+            Some(Message::Prepare {
+                view: *view,
+                block: forged,
+                high: high.clone(),
+                branch: Arc::clone(branch),
+                entry: entry.clone(),
+            })
         }
         (Message::Vote(signed), LieKind::Contrary | LieKind::Value) => {
             let vote = *signed.value();
-            let other = Vote { block: BlockId(!vote.block.0), ..vote };
-            signer.sign(signed.signer(), other).map(Message::Vote)
+            let unknown_block = BlockId(!vote.block.0);
+            signer.sign(signed.signer(), Vote { block: unknown_block, ..vote }).map(Message::Vote)
         }
         (Message::NewView { view, .. }, LieKind::Denial) => {
             Some(Message::NewView { view: *view, high: None, branch: Arc::default() })
@@ -51,14 +59,16 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
 /// A corrupted message fails signature verification. A corrupted block is detected on read, because
 /// it does not match its successor or its certificate. A corrupted value goes undetected and the
 /// replica returns wrong results, which clients mask by waiting for `f + 1` matching replies.
-pub(super) fn flip_bit(what: Flip<'_, HotStuff>, bit: u64) -> bool {
-    match what {
+pub(super) fn flip_bit(target: Flip<'_, HotStuff>, bit: u64) -> bool {
+    match target {
         Flip::State(state) => state.store.flip(bit),
         Flip::Stable(stable) => {
-            let len = stable.chain.len();
-            let Some(decided) = stable.chain.get_mut((bit % len.max(1) as u64) as usize) else {
+            if stable.chain.is_empty() {
                 return false;
-            };
+            }
+            // `bit` also selects the block to corrupt.
+            let index = (bit % stable.chain.len() as u64) as usize;
+            let decided = &mut stable.chain[index];
             decided.block = decided.block.flipped(bit);
             true
         }

@@ -1,148 +1,271 @@
-//! The votes that the leader collects in each phase, and each replica's lock.
+//! Draws the votes that the leader collects in each phase of one view, and each replica's lock.
+//!
+//! The diagram has a table with a row for each replica, a caption, and a *card* of short facts for
+//! each replica. It shows the view that the UI follows, or else the newest one. The caption
+//! describes only the correct replicas: those that are neither crashed nor Byzantine.
+//!
+//! The table has a column for each of the three phases, and one for the locked block. The leader's
+//! row counts the votes that it has collected. Another replica's row says `voted` for its latest
+//! vote, and `done` for a phase that is over.
+//!
+//! To *follow* a view is to show only its messages, and `Moment::instance` gives its number. The
+//! diagram's `frontier` says how far each node lags. `state.chain` holds the decided blocks, and
+//! `state.tree` the undecided ones. `state.promise` is the voting state that survives a crash.
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::HotStuff;
 use super::message::{Certificate, Phase};
 use super::state::State;
-use crate::protocols::common::blocks_and_mempool::quorum;
+use crate::protocols::common::blocks_and_mempool::{Block, quorum};
 use crate::protocols::common::diagram::{
-    Body, Cell, Column, Diagram, Fact, Moment, Tone, nodes_that,
+    Body, Cell, Column, Diagram, Fact, LogEntry, Moment, Tone, nodes_that,
 };
 use crate::protocols::common::topic::Topic;
+use crate::sim::kernel::node_states::NodeStates;
 
 const PHASES: [Phase; 3] = [Phase::Prepare, Phase::PreCommit, Phase::Commit];
-/// The most blocks of a chain that are shown.
-const BLOCKS: usize = 3;
-/// The most views that the followed one can lie in the past.
-const VIEWS: usize = 4;
-
-/// Returns the certificate with which a recent view decided its block.
-fn certificate(state: &State, view: u64) -> Option<&Certificate> {
-    let mut proofs = state.chain.iter().rev().take(VIEWS + 1).filter_map(|it| it.proof.as_deref());
-    proofs.find(|it| it.view == view)
-}
-
-fn caption(moment: &Moment<'_>, view: u64) -> Option<String> {
-    let states = moment.states::<HotStuff>()?;
-    let (leader, needed) = (states.protocol().leader(view), quorum(states.protocol().nodes));
-    if let Some(proof) = moment.correct().find_map(|it| certificate(states.state(it), view)) {
-        let block = moment.names.of(proof.block.item());
-        return Some(format!(
-            "Three certificates have decided block {block}. The next view begins."
-        ));
-    }
-    if moment.correct().any(|node| states.state(node).view > view) {
-        let next = states.protocol().leader(view + 1);
-        return Some(format!("The replicas leave view {view}. n{next} leads the next one."));
-    }
-    let members = moment.correct().filter(|node| states.state(*node).view == view);
-    let impatient: Vec<u16> = members.clone().filter(|node| states.state(*node).wished).collect();
-    if !impatient.is_empty() {
-        let nodes = nodes_that(&impatient, ["has", "have"]);
-        return Some(format!("{nodes} timed out in n{leader}'s view. {needed} timeouts end it."));
-    }
-    let state = states.state(leader);
-    let block = state.proposal.as_ref().filter(|_| members.clone().any(|node| node == leader));
-    let Some(block) = block else {
-        let has_work = members.clone().any(|node| states.state(node).has_work());
-        let awaited = if has_work { format!("n{leader}") } else { "a request".to_owned() };
-        return Some(format!("The replicas are waiting for {awaited}."));
-    };
-    let count = |phase: &Phase| state.votes.get(phase).map_or(0, BTreeMap::len);
-    let phase = PHASES.into_iter().find(|it| count(it) < needed.into()).unwrap_or(Phase::Commit);
-    let (have, phase) = (count(&phase).min(needed.into()), phase.word());
-    let block = moment.names.of(block.item());
-    Some(format!("n{leader} has {have} of {needed} {phase} votes for block {block}."))
-}
+/// Maximum number of blocks that are shown of a chain.
+const BLOCKS_MAX: usize = 3;
+/// Maximum number of views by which the shown view may precede the newest one.
+const PAST_VIEWS_MAX: usize = 4;
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
-    let states = moment.states::<HotStuff>()?;
-    let newest = moment.correct().map(|node| states.state(node).view).max()?;
-    let view = moment
-        .instance()
-        .filter(|it| (newest.saturating_sub(VIEWS as u64)..=newest + 1).contains(it))
-        .unwrap_or(newest);
-    let height = moment.correct().map(|node| states.state(node).height()).max()?;
-    let (leader, needed) = (states.protocol().leader(view), quorum(states.protocol().nodes));
-    let locked =
-        |node: u16| Some(moment.names.of(states.state(node).promise.locked.as_ref()?.block.item()));
-    let cells = |node: u16| {
-        let state = states.state(node);
-        let voted = state.promise.voted.filter(|_| state.promise.view == view);
-        let is_decided = state.view > view && certificate(state, view).is_some();
-        let phase = |phase: Phase| match voted {
-            _ if is_decided && node == leader => Cell::votes(needed, needed),
-            _ if is_decided => Cell::of(Tone::Muted, "done"),
-            _ if state.view != view && phase == Phase::Prepare => {
-                Cell::of(Tone::Muted, format!("view {}", state.view))
-            }
-            _ if state.view != view => Cell::BLANK,
-            _ if node == leader => {
-                Cell::votes(state.votes.get(&phase).map_or(0, BTreeMap::len), needed)
-            }
-            // A replica remembers only its last vote, and may have missed an earlier phase.
-            Some(last) if last == phase => Cell::of(Tone::Good, "voted"),
-            Some(last) if last > phase => Cell::of(Tone::Muted, "done"),
-            _ => Cell::none(),
-        };
-        let lock = locked(node).map(Cell::plain);
-        PHASES.map(phase).into_iter().chain([lock.unwrap_or_else(Cell::none)]).collect()
-    };
-    let facts = |node: u16| {
-        let state = states.state(node);
-        let decided = state.chain.last().map(|it| &it.block);
-        let newest = state.tree.values().max_by_key(|it| it.height()).or(decided);
-        let [decided, newest] = [decided, newest].map(|it| Some(moment.names.of(it?.item())));
-
-        vec![
-            Fact::or_none("decided", decided),
-            Fact::or_none("locked", locked(node)),
-            Fact::or_none("newest", newest),
-        ]
-    };
-    let lock = Column::new("lock", 5)
-        .showing(&["b#", "b#.#", "@"])
-        .formerly_lettered("", moment.all().filter_map(locked));
-    let columns = PHASES
-        .map(|phase| Column::new(phase.word(), 5).showing(&["#", "voted", "done", "view #"]))
-        .into_iter();
-    Some(Diagram {
-        frontier: moment.frontier(Some(states.protocol().leader(newest)), "block", |node| {
-            let state = states.state(node);
-            if state.view < view { height.saturating_sub(state.height()) } else { 0 }
-        }),
-        topic: Some(Topic::Instance("view", view)),
-        title: format!("View {view}, led by n{leader}"),
-        body: moment.table(columns.chain([lock]).collect(), cells),
-        caption: caption(moment, view)?,
-        cards: moment.cards(facts),
-        rule: format!(
-            "{needed} votes form a certificate. Two certificates lock a block, and three decide it."
-        ),
-    })
+    Cluster::new(moment)?.diagram()
 }
 
-/// Adds the end of each replica's chain, up to its newest block.
-pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
-    let (states, mut diagram) = (moment.states::<HotStuff>()?, diagram(moment)?);
-    let chain = |node: u16| {
-        let state = states.state(node);
-        let newest = state.tree.values().max_by_key(|it| it.height());
-        let open = newest.and_then(|block| state.path(block)).unwrap_or_default();
-        let decided = state.chain.iter().rev().take(BLOCKS).rev().map(|it| (&it.block, true));
-        let all = decided.chain(open.iter().map(|block| (block, false)));
-        let all: Vec<_> = all
-            .map(|(block, is_decided)| Some((moment.names.of(block.item()), is_decided)))
-            .collect();
-        all[all.len().saturating_sub(BLOCKS)..].to_vec()
-    };
-    let chains = Cell::logs(&moment.all().map(chain).collect::<Vec<_>>());
+/// Draws the diagram for manual mode, in which the user chooses each next event. It adds a column
+/// with the end of each replica's chain.
+pub(super) fn detailed_diagram(moment: &Moment<'_>) -> Option<Diagram> {
+    let cluster = Cluster::new(moment)?;
+    let mut diagram = cluster.diagram()?;
     let Body::Table(table) = &mut diagram.body else { return None };
+
+    let chains: Vec<_> = moment.node_numbers().map(|node| cluster.chain_labels(node)).collect();
+    let chain_cells = Cell::logs(&chains);
     table.columns.push(Column::new("chain", 8));
     for (node, cells) in &mut table.rows {
-        cells.push(chains[node.index()].clone());
+        cells.push(chain_cells[node.index()].clone());
     }
     diagram.caption.push_str(" In a chain, ■ is decided.");
     Some(diagram)
+}
+
+/// The replicas at one moment of a run.
+struct Cluster<'a> {
+    moment: Moment<'a>,
+    states: NodeStates<'a, HotStuff>,
+    quorum: u16,
+    /// The highest view of any correct replica.
+    newest_view: u64,
+    /// The view that is shown.
+    view: u64,
+    /// The leader of the view that is shown.
+    leader: u16,
+}
+
+impl<'a> Cluster<'a> {
+    /// Returns `None` if no replica is correct.
+    fn new(moment: &Moment<'a>) -> Option<Cluster<'a>> {
+        let states = moment.states::<HotStuff>()?;
+        let hotstuff = states.protocol();
+        let newest_view = moment.correct_nodes().map(|node| states.state(node).view).max()?;
+        // Show the followed view only if it is recent or about to begin.
+        let recent_views = newest_view.saturating_sub(PAST_VIEWS_MAX as u64)..=newest_view + 1;
+        let view = moment
+            .instance()
+            .filter(|followed| recent_views.contains(followed))
+            .unwrap_or(newest_view);
+        Some(Cluster {
+            moment: *moment,
+            states,
+            quorum: quorum(hotstuff.nodes),
+            newest_view,
+            view,
+            leader: hotstuff.leader(view),
+        })
+    }
+
+    fn diagram(&self) -> Option<Diagram> {
+        let Cluster { view, leader, quorum, .. } = *self;
+        let height =
+            self.moment.correct_nodes().map(|node| self.states.state(node).height()).max()?;
+        let newest_leader = self.states.protocol().leader(self.newest_view);
+        Some(Diagram {
+            frontier: self
+                .moment
+                .frontier(Some(newest_leader), "block", |node| self.lag(node, height)),
+            topic: Some(Topic::Instance("view", view)),
+            title: format!("View {view}, led by n{leader}"),
+            body: self.moment.table(self.columns(), |node| self.row(node)),
+            caption: self.caption(),
+            cards: self.moment.cards(|node| self.card(node)),
+            rule: format!(
+                "{quorum} votes form a certificate. Two certificates lock a block, and three \
+                 decide it."
+            ),
+        })
+    }
+
+    /// Returns how many blocks a replica is behind `height`, or 0 if it has reached the shown view.
+    fn lag(&self, node: u16, height: u64) -> u64 {
+        let state = self.states.state(node);
+        if state.view < self.view { height.saturating_sub(state.height()) } else { 0 }
+    }
+
+    /// Returns the table's columns, each with its usual width.
+    ///
+    /// `showing` lists the patterns against which a lesson's claims about a cell are checked: `#`
+    /// is a number and `@` a letter. `formerly_lettered` records the letters (A, B, ...) that named
+    /// the blocks up to release 0.4.0.
+    fn columns(&self) -> Vec<Column> {
+        let mut columns = Vec::new();
+        for phase in PHASES {
+            columns.push(Column::new(phase.word(), 5).showing(&["#", "voted", "done", "view #"]));
+        }
+        let locks = self.moment.node_numbers().filter_map(|node| self.lock_name(node));
+        columns.push(
+            Column::new("lock", 5).showing(&["b#", "b#.#", "@"]).formerly_lettered("", locks),
+        );
+        columns
+    }
+
+    fn row(&self, node: u16) -> Vec<Cell> {
+        let mut cells = Vec::from(PHASES.map(|phase| self.phase_cell(node, phase)));
+        cells.push(self.lock_name(node).map_or_else(Cell::none, Cell::plain));
+        cells
+    }
+
+    /// Shows how many votes of a phase the leader has, or whether another replica has voted in it.
+    fn phase_cell(&self, node: u16, phase: Phase) -> Cell {
+        let state = self.states.state(node);
+        let is_leader = node == self.leader;
+        let has_decided = state.view > self.view && commit_certificate(state, self.view).is_some();
+        // The replica has left the view and cleared its votes, but the decision shows that every
+        // phase had a quorum.
+        if has_decided {
+            return if is_leader {
+                Cell::votes(self.quorum, self.quorum)
+            } else {
+                Cell::of(Tone::Muted, "done")
+            };
+        }
+        if state.view != self.view {
+            // The first column says which view the replica is in instead.
+            return match phase {
+                Phase::Prepare => Cell::of(Tone::Muted, format!("view {}", state.view)),
+                Phase::PreCommit | Phase::Commit => Cell::BLANK,
+            };
+        }
+        if is_leader {
+            return Cell::votes(state.vote_count(phase), self.quorum);
+        }
+        // A replica remembers only its last vote, and may have missed an earlier phase.
+        match state.promise.last_vote_in(self.view) {
+            Some(last) if last == phase => Cell::of(Tone::Good, "voted"),
+            Some(last) if last > phase => Cell::of(Tone::Muted, "done"),
+            _ => Cell::none(),
+        }
+    }
+
+    /// Describes the shown view by the first case that applies: it has decided a block, it has
+    /// ended, replicas have timed out, the leader is collecting votes, or nothing has been
+    /// proposed.
+    fn caption(&self) -> String {
+        let Cluster { view, leader, quorum, .. } = *self;
+        let decision = self
+            .moment
+            .correct_nodes()
+            .find_map(|node| commit_certificate(self.states.state(node), view));
+        if let Some(certificate) = decision {
+            let block = self.block_name(&certificate.block);
+            return format!("Three certificates have decided block {block}. The next view begins.");
+        }
+        if self.newest_view > view {
+            let next_leader = self.states.protocol().leader(view + 1);
+            return format!("The replicas leave view {view}. n{next_leader} leads the next one.");
+        }
+
+        let timed_out: Vec<u16> =
+            self.nodes_in_view().filter(|node| self.states.state(*node).wished).collect();
+        if !timed_out.is_empty() {
+            let nodes_have = nodes_that(&timed_out, ["has", "have"]);
+            return format!(
+                "{nodes_have} timed out in n{leader}'s view. {quorum} timeouts end it."
+            );
+        }
+
+        let is_leader_in_view = self.nodes_in_view().any(|node| node == leader);
+        if is_leader_in_view && let Some(block) = &self.states.state(leader).proposal {
+            return self.describe_votes(block);
+        }
+        let has_work = self.nodes_in_view().any(|node| self.states.state(node).has_work());
+        let awaited = if has_work { format!("n{leader}") } else { "a request".to_owned() };
+        format!("The replicas are waiting for {awaited}.")
+    }
+
+    /// Says how many votes the leader has in the first phase that lacks a quorum.
+    fn describe_votes(&self, proposal: &Block) -> String {
+        let leader = self.leader;
+        let state = self.states.state(leader);
+        let needed = usize::from(self.quorum);
+        let phase = PHASES
+            .into_iter()
+            .find(|phase| state.vote_count(*phase) < needed)
+            .unwrap_or(Phase::Commit);
+        let count = state.vote_count(phase).min(needed);
+        let block = self.block_name(proposal);
+        format!("n{leader} has {count} of {needed} {} votes for block {block}.", phase.word())
+    }
+
+    /// Lists the correct replicas that are in the shown view.
+    fn nodes_in_view(&self) -> impl Iterator<Item = u16> {
+        self.moment.correct_nodes().filter(|node| self.states.state(*node).view == self.view)
+    }
+
+    fn card(&self, node: u16) -> Vec<Fact> {
+        let state = self.states.state(node);
+        let last_decided = state.chain.last().map(|decided| &decided.block);
+        let newest = highest_undecided_block(state).or(last_decided);
+        vec![
+            Fact::or_none("decided", last_decided.map(|block| self.block_name(block))),
+            Fact::or_none("locked", self.lock_name(node)),
+            Fact::or_none("newest", newest.map(|block| self.block_name(block))),
+        ]
+    }
+
+    /// Returns the name of each of a replica's last blocks and whether it is decided, in the form
+    /// that `Cell::logs` takes.
+    fn chain_labels(&self, node: u16) -> Vec<Option<LogEntry>> {
+        let state = self.states.state(node);
+        let label = |block: &Block, is_decided| {
+            Some(LogEntry { text: self.block_name(block), is_committed: is_decided })
+        };
+        let last_decided = state.chain.iter().rev().take(BLOCKS_MAX).rev();
+        let undecided =
+            highest_undecided_block(state).and_then(|block| state.path(block)).unwrap_or_default();
+
+        let mut labels: Vec<_> = last_decided.map(|decided| label(&decided.block, true)).collect();
+        labels.extend(undecided.iter().map(|block| label(block, false)));
+        labels.split_off(labels.len().saturating_sub(BLOCKS_MAX))
+    }
+
+    fn lock_name(&self, node: u16) -> Option<String> {
+        let lock = self.states.state(node).promise.locked.as_ref()?;
+        Some(self.block_name(&lock.block))
+    }
+
+    fn block_name(&self, block: &Block) -> String {
+        self.moment.names.name_of(block.item())
+    }
+}
+
+/// Returns the certificate with which a recent view decided its block.
+fn commit_certificate(state: &State, view: u64) -> Option<&Certificate> {
+    let recent = state.chain.iter().rev().take(PAST_VIEWS_MAX + 1);
+    recent.filter_map(|decided| decided.proof.as_deref()).find(|proof| proof.view == view)
+}
+
+fn highest_undecided_block(state: &State) -> Option<&Arc<Block>> {
+    state.tree.values().max_by_key(|block| block.height())
 }

@@ -1,4 +1,9 @@
 //! A `HotStuff` replica's event dispatch, persistence and block execution.
+//!
+//! The handlers are in `phases.rs` (voting) and `pacemaker.rs` (timeouts and catch-up).
+//! `state.chain` holds the decided blocks, and `state.tree` the undecided ones. `state.promise` is
+//! the voting state that survives a crash. A *certificate* is a quorum's votes for one block in one
+//! phase, and the *pool* holds the requests that wait to be proposed.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -6,7 +11,9 @@ use std::sync::Arc;
 use super::message::{Branch, Certificate, Message};
 use super::state::{DecidedBlock, Delta, State};
 use super::{HotStuff, Timer};
-use crate::protocols::common::blocks_and_mempool::{Block, BlockId, bears, is_genuine, quorum};
+use crate::protocols::common::blocks_and_mempool::{
+    Block, BlockId, faults_tolerated, is_genuine, quorum,
+};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, CallId, Event, Outbox, ProtocolEvent, Reaction, Reason, Role, Until};
 
@@ -47,7 +54,12 @@ impl Step<'_> {
 
     /// Returns `f + 1`, the smallest number of replicas that must include an honest one.
     pub fn weak_quorum(&self) -> u16 {
-        bears(self.hotstuff.nodes) + 1
+        faults_tolerated(self.hotstuff.nodes) + 1
+    }
+
+    /// Returns whether this replica leads its current view.
+    pub fn is_leader(&self) -> bool {
+        self.hotstuff.leader(self.state.view) == self.state.me
     }
 
     /// Adds a client request to the pool, or resends the response if it was already executed.
@@ -66,6 +78,8 @@ impl Step<'_> {
         }
     }
 
+    /// Passes a message to its handler. A message from an earlier view hints that its sender lags,
+    /// and a proposal for a later view that this replica does.
     fn deliver(&mut self, from: u16, msg: Message) {
         match msg {
             Message::NewView { view, .. } if view < self.state.view => self.send_view_proof(from),
@@ -111,6 +125,8 @@ impl Step<'_> {
     /// leader must then extend that block, and only its voters are sure to have its ancestors.
     pub fn save(&mut self) {
         let blocks = if self.out.has_rules_of_0_7() {
+            // Release 0.7 stored only the prepared block's ancestors, and its runs must still
+            // replay.
             self.undecided_ancestors(self.state.promise.prepared.as_ref())
         } else {
             self.state.tree.values().cloned().collect()
@@ -120,40 +136,54 @@ impl Step<'_> {
 
     /// Records in the trace whether this replica is the leader of its current view.
     pub fn report_role(&mut self) {
-        let leads = self.hotstuff.leader(self.state.view) == self.state.me;
-        let role = if leads { Role::Proposer } else { Role::Validator };
+        let role = if self.is_leader() { Role::Proposer } else { Role::Validator };
         self.out.note(ProtocolEvent::Role { role, epoch: self.state.view });
     }
 
     /// Stores an undecided block. If `UNDECIDED_BLOCKS_MAX` blocks are already stored, first evicts
-    /// the one with the lowest height, but never the highest prepared block or its ancestors.
+    /// one.
     pub fn store_block(&mut self, block: &Arc<Block>) {
         if block.height() <= self.state.height() {
             return;
         }
-        if self.state.tree.len() >= UNDECIDED_BLOCKS_MAX
-            && !self.state.tree.contains_key(&block.id())
-        {
-            let prepared = self.state.promise.prepared.as_ref().map(|high| high.block.id());
-            let parent = |id: &BlockId| self.state.tree.get(id).map(|block| block.parent());
-            let needed: BTreeSet<BlockId> = std::iter::successors(prepared, parent).collect();
-            let loose = self.state.tree.values().filter(|old| !needed.contains(&old.id()));
-            let lowest = loose.min_by_key(|old| (old.height(), old.id())).map(|old| old.id());
-            lowest.and_then(|old| self.state.tree.remove(&old));
+        let is_full = self.state.tree.len() >= UNDECIDED_BLOCKS_MAX;
+        if is_full && !self.state.tree.contains_key(&block.id()) {
+            self.evict_block();
         }
         self.state.tree.insert(block.id(), Arc::clone(block));
     }
 
-    /// Returns the ancestors of `high`'s block that a peer cannot fetch, because this replica has no
-    /// proof that they are decided.
-    pub fn undecided_ancestors(&self, high: Option<&Arc<Certificate>>) -> Branch {
-        let path = high.and_then(|high| self.state.path(&high.block)).unwrap_or_default();
-        let chain = &self.state.chain;
-        let unproven = (self.state.proven_height()..chain.len()).map(|index| &chain[index].block);
-        unproven.chain(&path[..path.len().saturating_sub(1)]).cloned().collect()
+    /// Evicts the undecided block with the lowest height, but never the highest prepared block or
+    /// its ancestors.
+    fn evict_block(&mut self) {
+        let tree = &mut self.state.tree;
+        let prepared =
+            self.state.promise.prepared.as_ref().map(|certificate| certificate.block.id());
+        let parent_of = |id: &BlockId| tree.get(id).map(|block| block.parent());
+        let needed: BTreeSet<BlockId> = std::iter::successors(prepared, parent_of).collect();
+
+        let evictable = tree.values().filter(|block| !needed.contains(&block.id()));
+        if let Some(lowest) = evictable.min_by_key(|block| (block.height(), block.id())) {
+            let id = lowest.id();
+            tree.remove(&id);
+        }
     }
 
-    /// Decides a block and all its ancestors, or fetches them if any is missing.
+    /// Returns the ancestors of the certificate's block that must be sent along with it, oldest
+    /// first. A peer can fetch only blocks that a commit certificate proves. That leaves the
+    /// undecided ancestors, and any decided blocks after the last such certificate in the chain.
+    pub fn undecided_ancestors(&self, certificate: Option<&Arc<Certificate>>) -> Branch {
+        let chain = &self.state.chain;
+        let unproven = (self.state.proven_height()..chain.len()).map(|index| &chain[index].block);
+
+        let path = certificate.and_then(|certificate| self.state.path(&certificate.block));
+        let mut undecided = path.unwrap_or_default();
+        undecided.pop(); // The path ends with the certified block itself.
+        unproven.chain(&undecided).cloned().collect()
+    }
+
+    /// Executes the block of a commit certificate and its undecided ancestors. If an ancestor is
+    /// missing, postpones the decision in `state.waiting` and asks replica `from` for blocks.
     pub fn decide(&mut self, from: u16, certificate: &Arc<Certificate>) {
         if certificate.block.height() <= self.state.height() {
             return;
@@ -164,10 +194,12 @@ impl Step<'_> {
             let height = self.state.height() + 1;
             return self.send(from, Message::Fetch { height });
         };
+        // Only the last block has a certificate of its own, which also proves its ancestors.
         for block in path {
             let proof = (block.id() == certificate.block.id()).then(|| Arc::clone(certificate));
             self.execute(DecidedBlock { block, proof });
         }
+        // A decision ends the series of failed views, which resets the view timeout.
         self.state.failures = 0;
         self.prune_decided();
     }
@@ -177,19 +209,21 @@ impl Step<'_> {
     pub fn prune_decided(&mut self) {
         let height = self.state.height();
         self.state.tree.retain(|_, block| block.height() > height);
-        self.state.waiting = self.state.waiting.take().filter(|last| last.block.height() > height);
+        if self.state.waiting.as_ref().is_some_and(|postponed| postponed.block.height() <= height) {
+            self.state.waiting = None;
+        }
     }
 
     /// Executes a block and responds to its clients, which wait for `f + 1` matching responses.
     pub fn execute(&mut self, decided: DecidedBlock) {
         self.out.save(Delta::Decided(decided.clone()));
-        let (out, slots) = (&mut *self.out, &mut self.state.slots);
         let block = &decided.block;
         block.execute(&mut self.state.store, |call, applied| {
-            *slots += 1;
-            out.note(ProtocolEvent::Decided { slot: *slots, entry: block.slot(call) });
+            self.state.slots += 1;
+            let entry = block.slot(call);
+            self.out.note(ProtocolEvent::Decided { slot: self.state.slots, entry });
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied {
-                out.answer(call, outcome);
+                self.out.answer(call, outcome);
             }
         });
         self.state.pool.settle(&decided.block, &self.state.store);

@@ -1,4 +1,11 @@
 //! `HotStuff` messages, in protocol order (algorithm 2).
+//!
+//! The file also defines a `MessageKind` for each type of message, which says how the trace and the
+//! UI show it. `Message::detail` gives the values of the kind's `fields`, in order, padded with
+//! zeros to four.
+//!
+//! A *certificate* is a quorum's votes for one block in one phase. A block is *prepared* once it
+//! has a certificate of prepare votes.
 
 use std::sync::Arc;
 
@@ -58,11 +65,9 @@ impl Certificate {
     /// Returns whether the certificate contains matching votes from at least `quorum` distinct
     /// replicas.
     pub fn is_proven(&self, nodes: u16, quorum: u16) -> bool {
-        let wanted = Vote { phase: self.phase, view: self.view, block: self.block.id() };
-        let good =
-            |vote: &Signed<Vote>| is_replica(vote.signer(), nodes) && *vote.value() == wanted;
-        let ordered = self.votes.is_sorted_by(|a, b| a.signer() < b.signer());
-        ordered && self.votes.len() >= usize::from(quorum) && self.votes.iter().all(good)
+        let expected = Vote { phase: self.phase, view: self.view, block: self.block.id() };
+        is_signed_by_quorum(&self.votes, nodes, quorum)
+            && self.votes.iter().all(|vote| *vote.value() == expected)
     }
 }
 
@@ -89,24 +94,34 @@ impl Entry {
     pub fn view(&self, nodes: u16, quorum: u16) -> Option<u64> {
         match self {
             Entry::Certified(certificate) => {
-                let view = certificate.view;
-                let next = view.saturating_add(u64::from(certificate.phase == Phase::Commit));
-                certificate.is_proven(nodes, quorum).then_some(next)
+                let view = match certificate.phase {
+                    Phase::Prepare | Phase::PreCommit => certificate.view,
+                    Phase::Commit => certificate.view.saturating_add(1),
+                };
+                certificate.is_proven(nodes, quorum).then_some(view)
             }
-            Entry::Wished(wishes) => {
-                let view = wishes.iter().map(|wish| wish.value().view).min()?;
-                let ordered = wishes.is_sorted_by(|a, b| a.signer() < b.signer());
-                let good = |wish: &Signed<TimeoutVote>| is_replica(wish.signer(), nodes);
-                let enough = wishes.len() >= usize::from(quorum) && wishes.iter().all(good);
-                (ordered && enough).then(|| view.saturating_add(1))
+            Entry::Wished(timeout_votes) => {
+                // A timeout vote also counts for earlier views, so all signers have left the
+                // lowest.
+                let ended_view = timeout_votes.iter().map(|vote| vote.value().view).min()?;
+                is_signed_by_quorum(timeout_votes, nodes, quorum)
+                    .then_some(ended_view.saturating_add(1))
             }
         }
     }
 }
 
-/// Returns whether `who` is one of the cluster's replicas.
-pub fn is_replica(who: Address, nodes: u16) -> bool {
-    who.node().is_some_and(|node| (1..=nodes).contains(&node))
+/// Returns whether `votes` come from at least `quorum` replicas. The signers must be in strictly
+/// ascending order, which rules out duplicates.
+fn is_signed_by_quorum<T>(votes: &[Signed<T>], nodes: u16, quorum: u16) -> bool {
+    votes.len() >= usize::from(quorum)
+        && votes.is_sorted_by(|a, b| a.signer() < b.signer())
+        && votes.iter().all(|vote| is_replica(vote.signer(), nodes))
+}
+
+/// Returns whether `address` is one of the cluster's replicas.
+pub fn is_replica(address: Address, nodes: u16) -> bool {
+    address.node().is_some_and(|node| (1..=nodes).contains(&node))
 }
 
 /// A chain of consecutive blocks that extends a decided block, oldest first.
@@ -175,13 +190,13 @@ impl Message {
     pub fn detail(&self) -> MessageSummary {
         match self {
             Message::NewView { view, high, .. } => {
-                let high = high.as_ref().map_or(0, |high| high.view);
-                MessageSummary::new(&NEW_VIEW, [*view, high, 0, 0])
+                let high_view = high.as_ref().map_or(0, |high| high.view);
+                MessageSummary::new(&NEW_VIEW, [*view, high_view, 0, 0])
             }
             Message::Prepare { view, block, high, .. } => {
-                let high = high.as_ref().map_or(0, |high| high.view);
+                let high_view = high.as_ref().map_or(0, |high| high.view);
                 let requests = block.requests().len() as u64;
-                MessageSummary::new(&PREPARE, [*view, block.id().short(), requests, high])
+                MessageSummary::new(&PREPARE, [*view, block.id().short(), requests, high_view])
             }
             Message::Vote(signed) => {
                 let vote = signed.value();
@@ -193,6 +208,8 @@ impl Message {
                 MessageSummary::new(kind, [vote.view, vote.block.short(), 0, 0])
             }
             Message::Certified(certificate) => {
+                // The message is named after the phase that the certificate starts, which is the
+                // next one.
                 let kind = match certificate.phase {
                     Phase::Prepare => &PRE_COMMIT,
                     Phase::PreCommit => &COMMIT,
@@ -205,8 +222,8 @@ impl Message {
             }
             Message::Fetch { height } => MessageSummary::new(&FETCH, [*height, 0, 0, 0]),
             Message::Decided { blocks, .. } => {
-                let first = blocks.first().map_or(0, |block| block.height());
-                MessageSummary::new(&DECIDED, [first, blocks.len() as u64, 0, 0])
+                let first_height = blocks.first().map_or(0, |block| block.height());
+                MessageSummary::new(&DECIDED, [first_height, blocks.len() as u64, 0, 0])
             }
             Message::Garbled => MessageSummary::new(&GARBLED, [0; 4]),
         }

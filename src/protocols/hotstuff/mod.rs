@@ -12,10 +12,11 @@
 //! | `state.rs` | replica state |
 //! | `event_handlers.rs` | event dispatch and execution of decided blocks |
 //! | `phases.rs` | algorithm 2: leader and replica rules |
-//! | `pacemaker.rs` | view timeouts and view synchronisation |
+//! | `pacemaker.rs` | view timeouts, view synchronisation and catch-up |
 //! | `byzantine.rs` | message forgery and bit flips |
 //! | `invariants.rs` | internal invariants, for tests |
-//! | `status_report.rs` | status summary and inspector report |
+//! | `status_report.rs`, `diagram.rs` | status reports and diagrams for the UI |
+//! | `facts.rs` | what the rest of the program may know about `HotStuff` |
 //!
 //! # The problem
 //!
@@ -80,8 +81,8 @@ pub use message::{
 use serde::{Deserialize, Serialize};
 pub use state::{DecidedBlock, Delta, Promise, Stable, State};
 
-use super::common::blocks_and_mempool::bears;
-use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
+use super::common::blocks_and_mempool::faults_tolerated;
+use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_hotstuff::*;
 use crate::protocols::common::leader_rotation;
@@ -122,7 +123,7 @@ impl HotStuffSpec {
 }
 
 /// Catalogue entry for `HotStuff`: its description, fault tolerance and checked properties.
-pub static ENTRY: Listed = Listed {
+pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "hotstuff",
     also: &[],
     title: "leader-based BFT consensus on a chain of blocks, with linear message cost",
@@ -214,9 +215,9 @@ impl Protocol for HotStuff {
         let me = me.node().expect("only members of the cluster run the protocol");
         let mut state = State::new(me);
         if let Some(disk) = disk {
-            let (slots, broken) = state.restore(disk);
-            out.note(ProtocolEvent::Restored(slots.into()));
-            if broken {
+            let (entries, is_corrupt) = state.restore(disk);
+            out.note(ProtocolEvent::Restored(entries.into()));
+            if is_corrupt {
                 out.note(ProtocolEvent::Contained { by: "hash chain", from: Address::Node(me) });
             }
         }
@@ -259,7 +260,7 @@ impl Protocol for HotStuff {
     }
 
     fn calls(&self) -> Calls {
-        Calls { asks: Asks::All, matching: bears(self.nodes) + 1 }
+        Calls { asks: Asks::All, matching: faults_tolerated(self.nodes) + 1 }
     }
 
     fn forge(
@@ -272,8 +273,8 @@ impl Protocol for HotStuff {
         byzantine::forge(state, msg, signer)
     }
 
-    fn flip(what: Flip<'_, HotStuff>, bit: u64) -> bool {
-        byzantine::flip_bit(what, bit)
+    fn flip(target: Flip<'_, HotStuff>, bit: u64) -> bool {
+        byzantine::flip_bit(target, bit)
     }
 }
 

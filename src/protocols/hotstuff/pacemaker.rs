@@ -1,12 +1,12 @@
-//! The pacemaker: view timeouts and view synchronisation.
+//! The pacemaker: view timeouts, view synchronisation and catch-up.
 //!
 //! The paper requires only that all honest replicas eventually share a view with an honest leader
 //! for long enough, and leaves the mechanism open (section 4.4). Here a replica enters a view on
 //! proof: either a certificate showing that the previous view decided or that other replicas are in
 //! the new one, or `n - f` signed timeout votes for the previous view. A replica also times out on
 //! seeing `f + 1` timeout votes, since one of them is honest. Up to `f` consecutive leaders may
-//! have crashed, which does not imply that the timeout is too short, so it doubles only after `f +
-//! 1` consecutive views without a decision.
+//! have crashed, which does not imply that the timeout is too short, so it doubles only after
+//! `f + 1` consecutive views without a decision.
 //!
 //! A restarted replica returns to the last view that it stored, without the proof for that view, so
 //! restarts can leave replicas in different views. Three rules reunite them. A timeout vote also
@@ -17,16 +17,24 @@
 //! A successful view costs the pacemaker one message from each replica to the next leader. A failed
 //! view costs `n (n - 1)` timeout votes. The paper's linear view change refers to its votes and
 //! certificates, not to the pacemaker.
+//!
+//! In field names, a *wish* is a timeout vote, and `wished` means that this replica has sent one
+//! for its view. An `Entry` is the proof with which a replica enters a view. `has_rules_of_0_7`
+//! keeps the earlier behaviour for runs that were recorded with release 0.7.0 or before.
+//!
+//! `state.promise` is the voting state that survives a crash, and `state.waiting` a commit
+//! certificate whose block cannot be executed until its ancestors arrive. `high` is the newest
+//! certificate of prepare votes.
 
 use std::sync::Arc;
 
 use super::event_handlers::Step;
 use super::message::{Certificate, Entry, Message, Phase, TimeoutVote, is_replica};
 use super::state::DecidedBlock;
-use super::{PATIENCE_DOUBLINGS_MAX, Timer, phases};
-use crate::protocols::common::blocks_and_mempool::{Block, bears};
-use crate::sim::{Awaited, Counted, DecisionKind, Peers, Reaction, Reason, Until};
-use crate::sim::{Signed, Span};
+use super::{PATIENCE_DOUBLINGS_MAX, Timer};
+use crate::protocols::common::blocks_and_mempool::{Block, faults_tolerated};
+use crate::protocols::{TIMER_MAX, TIMER_MIN};
+use crate::sim::{Awaited, Counted, DecisionKind, Peers, Reaction, Reason, Signed, Span, Until};
 
 /// Target number of decided blocks per catch-up message. A message must end with a block that has a
 /// commit certificate, so it may run past this number to reach one.
@@ -36,20 +44,27 @@ impl Step<'_> {
     /// Arms the view timer if requests or blocks are waiting to be decided, and disarms it
     /// otherwise.
     pub(super) fn update_view_timer(&mut self) {
-        let runs = self.state.has_work() && !self.state.wished;
-        if runs && !self.state.times {
-            let rounds = self.state.failures / u32::from(self.weak_quorum());
-            let doublings = rounds.min(PATIENCE_DOUBLINGS_MAX);
-            let wait = Span(self.hotstuff.spec.timeout.0 << doublings).min(super::super::TIMER_MAX);
-            self.out.arm(Timer::View, wait..=wait);
+        let is_needed = self.state.has_work() && !self.state.wished;
+        let is_armed = self.state.times;
+        if is_needed && !is_armed {
+            let timeout = self.view_timeout();
+            self.out.arm(Timer::View, timeout..=timeout);
             self.arm_retry();
-        } else if !runs && self.state.times {
+        } else if !is_needed && is_armed {
             self.out.disarm(Timer::View);
+            // After a timeout vote, the retry timer keeps running to resend it.
             if !self.state.wished {
                 self.out.disarm(Timer::Retry);
             }
         }
-        self.state.times = runs;
+        self.state.times = is_needed;
+    }
+
+    /// Returns the view timeout, which doubles after every `f + 1` consecutive failed views.
+    fn view_timeout(&self) -> Span {
+        let doublings =
+            (self.state.failures / u32::from(self.weak_quorum())).min(PATIENCE_DOUBLINGS_MAX);
+        Span(self.hotstuff.spec.timeout.0 << doublings).min(TIMER_MAX)
     }
 
     pub(super) fn on_view_timeout(&mut self) {
@@ -63,28 +78,33 @@ impl Step<'_> {
     pub(super) fn send_timeout_vote(&mut self) {
         self.state.wished = true;
         self.persist_view_if_stale();
-        let (view, height) = (self.state.view, self.state.height());
-        let wish = self.out.sign(TimeoutVote { view });
-        self.state.wishes.insert(self.state.me, wish);
-        self.broadcast(&Message::Timeout { wish, height });
+        let vote = self.out.sign(TimeoutVote { view: self.state.view });
+        self.state.wishes.insert(self.state.me, vote);
+        self.broadcast(&Message::Timeout { wish: vote, height: self.state.height() });
         self.arm_retry();
         self.advance_if_timed_out();
     }
 
-    /// Stores the previous view if the stored one is more than `f` views old. After a restart, the
-    /// replica may have to time out in each view from the stored one to that of its peers.
+    /// Stores a recent view if the stored one is more than `f` views old (at least one). This
+    /// limits the work after a restart, when the replica may have to time out in each view from the
+    /// stored one to that of its peers.
+    ///
+    /// It stores the previous view, because storing the current one would count as having voted in
+    /// it.
     fn persist_view_if_stale(&mut self) {
-        let passed = self.state.view.saturating_sub(self.state.promise.view);
-        let lag_max = u64::from(bears(self.hotstuff.nodes).max(1));
-        if passed > lag_max && !self.out.has_rules_of_0_7() {
-            (self.state.promise.view, self.state.promise.voted) = (self.state.view - 1, None);
+        let lag = self.state.view.saturating_sub(self.state.promise.view);
+        let lag_max = u64::from(faults_tolerated(self.hotstuff.nodes).max(1));
+        if lag > lag_max && !self.out.has_rules_of_0_7() {
+            self.state.promise.view = self.state.view - 1;
+            self.state.promise.voted = None;
             self.save();
         }
     }
 
+    /// Arms the retransmission timer, for 30% of the configured view timeout.
     fn arm_retry(&mut self) {
-        let again = Span(self.hotstuff.spec.timeout.0 * 3 / 10).max(super::super::TIMER_MIN);
-        self.out.arm(Timer::Retry, again..=again);
+        let interval = Span(self.hotstuff.spec.timeout.0 * 3 / 10).max(TIMER_MIN);
+        self.out.arm(Timer::Retry, interval..=interval);
     }
 
     /// Retransmits the replica's last messages for the current view in case they were lost. The
@@ -94,19 +114,23 @@ impl Step<'_> {
             return self.send_timeout_vote();
         }
         self.arm_retry();
-        if let Some(last) = self.state.announced.clone() {
-            self.broadcast(&last);
+        if let Some(announced) = self.state.announced.clone() {
+            self.broadcast(&announced);
         }
-        match (self.state.promise.voted, &self.state.cast) {
-            (Some(_), Some(cast)) if self.state.promise.view == self.state.view => {
-                let (leader, cast) = (self.hotstuff.leader(self.state.view), *cast);
-                if leader != self.state.me {
-                    self.send(leader, Message::Vote(cast));
-                }
+
+        // Resend the latest vote of this view. Without one, the leader may still be waiting for
+        // this replica's `NewView`.
+        let has_voted = self.state.promise.last_vote_in(self.state.view).is_some();
+        if has_voted && let Some(vote) = self.state.cast {
+            if !self.is_leader() {
+                self.send(self.hotstuff.leader(self.state.view), Message::Vote(vote));
             }
-            _ => self.send_new_view(),
+        } else {
+            self.send_new_view();
         }
-        if self.state.waiting.is_some() {
+
+        let lacks_decided_blocks = self.state.waiting.is_some();
+        if lacks_decided_blocks {
             let height = self.state.height() + 1;
             self.broadcast(&Message::Fetch { height });
         }
@@ -119,50 +143,59 @@ impl Step<'_> {
     /// normal, because the leader moves on after `n - f` votes, and the view's result is already on
     /// its way to the voter.
     pub(super) fn on_late_vote(&mut self, from: u16, view: u64) {
-        let just_over = view.saturating_add(1) == self.state.view;
-        if !just_over || !self.state.late.insert(from) {
+        let is_previous_view = view.saturating_add(1) == self.state.view;
+        if is_previous_view && !self.state.late.contains(&from) {
+            self.state.late.insert(from);
+        } else {
             self.send_view_proof(from);
         }
-        self.out.ignore(Reason::OldEpoch { theirs: view, own: self.state.view });
+        self.out.ignore(Reason::OldEpoch { message_epoch: view, node_epoch: self.state.view });
     }
 
     /// Sends a replica that is in an earlier view the certificate that it needs to enter the
     /// current one.
+    ///
+    /// The catch-up message that carries the certificate starts at the last decided block.
     pub(super) fn send_view_proof(&mut self, from: u16) {
         let height = self.state.height();
         self.send_catch_up(from, height);
     }
 
-    /// Handles another replica's timeout vote.
-    pub(super) fn on_timeout_vote(&mut self, from: u16, wish: Signed<TimeoutVote>, height: u64) {
-        let view = wish.value().view;
-        if !is_replica(wish.signer(), self.hotstuff.nodes) {
+    /// Handles a timeout vote from replica `from`, which has decided `height` blocks.
+    pub(super) fn on_timeout_vote(&mut self, from: u16, vote: Signed<TimeoutVote>, height: u64) {
+        if !is_replica(vote.signer(), self.hotstuff.nodes) {
             return self.out.ignore(Reason::Invalid);
         }
-        if view < self.state.view || height < self.state.height() {
+        let view = vote.value().view;
+        let is_past_view = view < self.state.view;
+        // Help a sender that is in an earlier view or lacks decided blocks.
+        if is_past_view || height < self.state.height() {
             self.send_catch_up(from, height.saturating_add(1));
         }
-        let cannot_prove_view = view < self.state.view && self.state.entry.is_none();
+        // Without the proof for its view, as after a restart, this replica cannot bring the sender
+        // here. It times out at once, because its vote also counts for the sender's earlier view.
+        let cannot_prove_view = is_past_view && self.state.entry.is_none();
         if cannot_prove_view && !self.state.wished && !self.out.has_rules_of_0_7() {
             return self.send_timeout_vote();
         }
-        let by = wish.signer().node().unwrap_or_default();
-        let known = self.state.wishes.get(&by).map(|known| known.value().view);
-        if view < self.state.view || known.is_some_and(|known| known >= view) {
+
+        let signer = vote.signer().node().unwrap_or_default();
+        let is_known =
+            self.state.wishes.get(&signer).is_some_and(|stored| stored.value().view >= view);
+        if is_past_view || is_known {
             return self.out.ignore(Reason::Known);
         }
-        self.state.wishes.insert(by, wish);
-        let alike = self.timeout_votes(view).count();
-        self.out.count(Counted::Timeouts, alike, self.quorum());
-        // Find the highest view `v` such that `f + 1` replicas have timed out in `v` or later. At
-        // least one of them is honest, so this replica can safely time out in `v` as well.
-        let mut views: Vec<u64> =
-            self.state.wishes.values().map(|wish| wish.value().view).collect();
-        views.sort_unstable_by(|a, b| b.cmp(a));
-        let joined = views.get(usize::from(self.weak_quorum()) - 1).copied();
-        if let Some(joined) = joined.filter(|joined| *joined >= self.state.view) {
-            if joined > self.state.view {
-                self.enter_view(joined, None);
+        self.state.wishes.insert(signer, vote);
+        let count = self.timeout_votes(view).count();
+        self.out.count(Counted::Timeouts, count, self.quorum());
+
+        // Join the timeout once `f + 1` replicas have timed out in this view or a later one. That
+        // is no proof that peers would accept, so the view is entered without an `Entry`.
+        if let Some(timed_out_view) = self.highest_timed_out_view()
+            && timed_out_view >= self.state.view
+        {
+            if timed_out_view > self.state.view {
+                self.enter_view(timed_out_view, None);
             }
             if !self.state.wished {
                 return self.send_timeout_vote();
@@ -171,28 +204,41 @@ impl Step<'_> {
         self.advance_if_timed_out();
     }
 
+    /// Returns the highest view `v` such that `f + 1` replicas have timed out in `v` or later. At
+    /// least one of them is honest, so this replica can safely time out in `v` as well.
+    fn highest_timed_out_view(&self) -> Option<u64> {
+        let mut views: Vec<u64> =
+            self.state.wishes.values().map(|vote| vote.value().view).collect();
+        views.sort_unstable_by(|a, b| b.cmp(a));
+        views.get(usize::from(self.weak_quorum()) - 1).copied()
+    }
+
     /// Iterates over the timeout votes that count for `view`. A replica that has timed out in a
     /// later view has left this one too.
     fn timeout_votes(&self, view: u64) -> impl Iterator<Item = &Signed<TimeoutVote>> {
-        let last = if self.out.has_rules_of_0_7() { view } else { u64::MAX };
-        self.state.wishes.values().filter(move |wish| (view..=last).contains(&wish.value().view))
+        let last_view = if self.out.has_rules_of_0_7() { view } else { u64::MAX };
+        self.state
+            .wishes
+            .values()
+            .filter(move |vote| (view..=last_view).contains(&vote.value().view))
     }
 
     /// Advances to the next view if `n - f` replicas have sent timeout votes for this one.
     fn advance_if_timed_out(&mut self) {
         let view = self.state.view;
-        let wishes: Arc<[Signed<TimeoutVote>]> = self.timeout_votes(view).copied().collect();
-        if wishes.len() >= usize::from(self.quorum()) {
+        let votes: Arc<[Signed<TimeoutVote>]> = self.timeout_votes(view).copied().collect();
+        if votes.len() >= usize::from(self.quorum()) {
             self.state.failures = self.state.failures.saturating_add(1);
-            self.enter_view(view.saturating_add(1), Some(Entry::Wished(wishes)));
+            self.enter_view(view.saturating_add(1), Some(Entry::Wished(votes)));
         }
     }
 
     /// Moves to a later view if `entry` is a valid proof that the view has begun. Otherwise does
     /// nothing.
     pub(super) fn enter_with_proof(&mut self, entry: Entry) {
-        let view = entry.view(self.hotstuff.nodes, self.quorum());
-        if let Some(view) = view.filter(|view| *view > self.state.view) {
+        if let Some(view) = entry.view(self.hotstuff.nodes, self.quorum())
+            && view > self.state.view
+        {
             self.enter_view(view, Some(entry));
         }
     }
@@ -200,26 +246,42 @@ impl Step<'_> {
     /// Enters a view and sends its leader this replica's newest prepare certificate (the `nextView`
     /// interrupt of algorithm 2).
     fn enter_view(&mut self, view: u64, entry: Option<Entry>) {
-        (self.state.view, self.state.entry) = (view, entry);
-        phases::clear_view_state(self);
-        (self.state.times, self.state.wished) = (false, false);
+        self.state.view = view;
+        self.state.entry = entry;
+        self.clear_earlier_views();
         self.out.disarm(Timer::View);
         self.out.disarm(Timer::Retry);
+
         self.report_role();
         self.send_new_view();
-        if let Some((from, early)) = self.state.early.take() {
-            self.on_future_proposal(from, early);
+        // Retry the proposal that arrived before its view had begun.
+        if let Some((from, proposal)) = self.state.early.take() {
+            self.on_future_proposal(from, proposal);
         }
+    }
+
+    /// Clears the state that belongs to earlier views.
+    fn clear_earlier_views(&mut self) {
+        let state = &mut *self.state;
+        state.proposal = None;
+        state.announced = None;
+        state.votes.clear();
+        state.late.clear();
+        state.new_views.retain(|_, (view, _)| *view >= state.view);
+        state.wishes.retain(|_, vote| vote.value().view >= state.view);
+        state.times = false;
+        state.wished = false;
     }
 
     /// Sends `NewView` to the current view's leader.
     pub(super) fn send_new_view(&mut self) {
-        let (view, leader) = (self.state.view, self.hotstuff.leader(self.state.view));
-        if leader != self.state.me {
-            let high = self.state.promise.prepared.clone();
-            let branch = self.undecided_ancestors(high.as_ref());
-            self.send(leader, Message::NewView { view, high, branch });
+        if self.is_leader() {
+            return;
         }
+        let view = self.state.view;
+        let high = self.state.promise.prepared.clone();
+        let branch = self.undecided_ancestors(high.as_ref());
+        self.send(self.hotstuff.leader(view), Message::NewView { view, high, branch });
     }
 
     /// Handles a proposal for a later view. If the proposal carries proof that its view has begun,
@@ -227,34 +289,45 @@ impl Step<'_> {
     /// retried on each view change.
     pub(super) fn on_future_proposal(&mut self, from: u16, msg: Message) {
         let Message::Prepare { view, block, high, branch, entry } = &msg else { return };
-        if from != self.hotstuff.leader(*view) {
+        let view = *view;
+        if from != self.hotstuff.leader(view) {
             return self.out.ignore(Reason::Invalid);
         }
-        if *view > self.state.view {
-            let proven =
-                |entry: &Entry| entry.view(self.hotstuff.nodes, self.quorum()) == Some(*view);
-            // A prepare certificate does not show that its view is over. Release 0.7 took it as
-            // proof, which let the next leader pull replicas out of a view that was succeeding.
-            let follows_high = self.out.has_rules_of_0_7()
-                && high.iter().any(|high| {
-                    high.view.checked_add(1) == Some(*view)
-                        && high.is_proven(self.hotstuff.nodes, self.quorum())
-                });
-            if !follows_high && !entry.as_ref().is_some_and(proven) {
-                self.out.react(Reaction::Keeps(Until::ItGetsThere));
-                let early = &self.state.early;
-                let kept = matches!(early, Some((_, Message::Prepare { view: kept, .. }))
-                    if kept > view);
-                if !kept {
-                    self.state.early = Some((from, msg));
-                }
-                return;
+        if view > self.state.view {
+            if !self.proves_view(view, entry.as_ref(), high.as_deref()) {
+                return self.buffer_proposal(from, view, msg);
             }
-            let entry = entry.clone().or_else(|| high.clone().map(Entry::Certified));
+            let proof = entry.clone().or_else(|| high.clone().map(Entry::Certified));
             self.state.early = None;
-            self.enter_view(*view, entry);
+            self.enter_view(view, proof);
         }
-        self.on_prepare(from, *view, block, high.as_ref(), branch);
+        self.on_prepare(from, view, block, high.as_ref(), branch);
+    }
+
+    /// Returns whether the certificates in a proposal prove that `view` has begun.
+    fn proves_view(&self, view: u64, entry: Option<&Entry>, high: Option<&Certificate>) -> bool {
+        let nodes = self.hotstuff.nodes;
+        // A prepare certificate does not show that its view is over. Release 0.7 took it as proof,
+        // which let the next leader pull replicas out of a view that was succeeding.
+        if self.out.has_rules_of_0_7()
+            && let Some(high) = high
+            && high.view.checked_add(1) == Some(view)
+            && high.is_proven(nodes, self.quorum())
+        {
+            return true;
+        }
+        entry.is_some_and(|entry| entry.view(nodes, self.quorum()) == Some(view))
+    }
+
+    /// Buffers a proposal for `view`, unless one for a later view is buffered already.
+    fn buffer_proposal(&mut self, from: u16, view: u64, proposal: Message) {
+        self.out.react(Reaction::Keeps(Until::CaughtUp));
+        if let Some((_, Message::Prepare { view: buffered_view, .. })) = self.state.early
+            && buffered_view > view
+        {
+            return;
+        }
+        self.state.early = Some((from, proposal));
     }
 
     /// Sends replica `to` the decided blocks from height `first` onwards, and the certificate that
@@ -264,6 +337,8 @@ impl Step<'_> {
         let first = first.max(1);
         let mut blocks = Vec::new();
         let mut proof = None;
+        // Heights start at 1. Stop at the last block with a commit certificate, because the
+        // receiver could not verify any later one.
         let proven = self.state.chain.iter().take(self.state.proven_height());
         for decided in proven.skip(first as usize - 1) {
             blocks.push(Arc::clone(&decided.block));
@@ -272,8 +347,9 @@ impl Step<'_> {
                 break;
             }
         }
-        let (blocks, entry) = (blocks.into(), self.state.entry.clone());
-        self.send(to, Message::Decided { blocks, proof, entry });
+
+        let entry = self.state.entry.clone();
+        self.send(to, Message::Decided { blocks: blocks.into(), proof, entry });
     }
 
     /// Applies decided blocks that another replica sent to help this one catch up. The last block's
@@ -286,59 +362,66 @@ impl Step<'_> {
         entry: Option<&Entry>,
     ) {
         self.out.react(Reaction::CatchesUp);
-        let proven = |proof: &&Arc<Certificate>| {
-            let last = blocks.last().map(|block| block.id());
-            proof.phase == Phase::Commit
-                && last == Some(proof.block.id())
-                && proof.is_proven(self.hotstuff.nodes, self.quorum())
-        };
-        if let Some(proof) = proof.filter(proven) {
-            let known = self.state.height();
+        if let Some(proof) = proof
+            && self.proves_last_block(proof, blocks)
+        {
+            let old_height = self.state.height();
             self.learn_decided(blocks, proof);
             // Ask for more blocks only if this batch was full and extended the local chain. Without
             // the second condition, a replica whose chain has diverged would fetch the same batch
             // forever.
             let height = self.state.height();
-            if blocks.len() as u64 >= CATCH_UP_BLOCKS_MAX && height > known {
+            if blocks.len() as u64 >= CATCH_UP_BLOCKS_MAX && height > old_height {
                 self.send(from, Message::Fetch { height: height + 1 });
             }
         }
-        if let Some(waiting) = self.state.waiting.take() {
-            self.retry_pending_decision(&waiting);
+
+        if let Some(certificate) = self.state.waiting.take() {
+            self.retry_pending_decision(&certificate);
         }
         if let Some(entry) = entry {
             self.enter_with_proof(entry.clone());
         }
     }
 
+    /// Returns whether `proof` is a valid commit certificate for the last of `blocks`.
+    fn proves_last_block(&self, proof: &Certificate, blocks: &[Arc<Block>]) -> bool {
+        proof.phase == Phase::Commit
+            && blocks.last().is_some_and(|last| last.id() == proof.block.id())
+            && proof.is_proven(self.hotstuff.nodes, self.quorum())
+    }
+
+    /// Executes the blocks that this replica has not decided yet, provided that they all extend its
+    /// chain.
     fn learn_decided(&mut self, blocks: &[Arc<Block>], proof: &Arc<Certificate>) {
         let height = self.state.height();
-        let fresh: Vec<&Arc<Block>> =
+        let new_blocks: Vec<&Arc<Block>> =
             blocks.iter().filter(|block| block.height() > height).collect();
-        let mut below = (self.state.tip(), height);
-        for block in &fresh {
-            if block.parent() != below.0 || block.height() != below.1 + 1 {
+        let mut parent = self.state.tip();
+        for (block, expected_height) in new_blocks.iter().zip(height + 1..) {
+            if block.parent() != parent || block.height() != expected_height {
                 return;
             }
-            below = (block.id(), block.height());
+            parent = block.id();
         }
-        for block in fresh {
+
+        for block in new_blocks {
             let proof = (block.id() == proof.block.id()).then(|| Arc::clone(proof));
             self.execute(DecidedBlock { block: Arc::clone(block), proof });
         }
         self.prune_decided();
     }
 
-    /// Retries a decision that was postponed because ancestor blocks were missing. `waiting` is the
-    /// commit certificate of the block to execute. If ancestors are still missing, the decision
-    /// stays pending.
-    fn retry_pending_decision(&mut self, waiting: &Arc<Certificate>) {
-        if waiting.block.height() <= self.state.height() {
+    /// Retries a decision that was postponed because ancestors of the commit certificate's block
+    /// were missing. If some are still missing, the decision stays pending.
+    fn retry_pending_decision(&mut self, certificate: &Arc<Certificate>) {
+        if certificate.block.height() <= self.state.height() {
             return;
         }
-        match self.state.path(&waiting.block) {
-            Some(_) => self.decide(self.state.me, waiting),
-            None => self.state.waiting = Some(Arc::clone(waiting)),
+        if self.state.path(&certificate.block).is_some() {
+            self.decide(self.state.me, certificate);
+        } else {
+            self.state.waiting = Some(Arc::clone(certificate));
         }
     }
 }

@@ -1,4 +1,16 @@
 //! The leader and replica rules for each phase of a view (algorithm 2).
+//!
+//! `high` is the paper's `highQC`: the prepare certificate with the highest view, or `None` before
+//! any block has been prepared. `state.promise` is the voting state that survives a crash. Calls of
+//! `out.react`, `out.ignore`, `out.count` and `out.decide` only tell the UI what the replica did.
+//!
+//! In a view, the leader collects `NewView` messages (`on_new_view`) and broadcasts a block
+//! (`propose`). Replicas vote for it (`on_prepare`). Three times, the leader then combines `n - f`
+//! votes into a *certificate* (`on_vote`), and replicas act on it (`on_certificate`): they store
+//! the prepare certificate, lock on the pre-commit one, and execute on the commit one.
+//!
+//! A *branch* lists a block's undecided ancestors. `ProtocolEvent::Contained` records in the trace
+//! that a safeguard caught a fault.
 
 use std::sync::Arc;
 
@@ -6,8 +18,15 @@ use super::event_handlers::Step;
 use super::message::{Branch, Certificate, Entry, Message, Phase, Vote, is_replica};
 use super::state::view_of;
 use crate::protocols::common::blocks_and_mempool::{Block, BlockId};
-use crate::sim::DecisionKind;
-use crate::sim::{Address, Counted, ProtocolEvent, Reaction, Reason, Signed};
+use crate::sim::{Address, Counted, DecisionKind, ProtocolEvent, Reaction, Reason, Signed};
+
+/// The position of a new block.
+struct ExtensionPoint {
+    /// The new block's undecided ancestors, oldest first.
+    ancestors: Vec<Arc<Block>>,
+    parent: BlockId,
+    height: u64,
+}
 
 // Leader rules.
 impl Step<'_> {
@@ -19,20 +38,30 @@ impl Step<'_> {
         high: Option<Arc<Certificate>>,
         branch: &Branch,
     ) {
-        let known = self.state.new_views.get(&from).map_or(0, |(known, _)| *known);
-        if view < self.state.view || view < known || self.hotstuff.leader(view) != self.state.me {
+        // Accept only the sender's newest message, for a current or future view that this replica
+        // leads.
+        let previous_view = self.state.new_views.get(&from).map_or(0, |(previous, _)| *previous);
+        let is_stale = view < self.state.view || view < previous_view;
+        if is_stale || self.hotstuff.leader(view) != self.state.me {
             return self.out.ignore(Reason::Invalid);
         }
         if high.as_ref().is_some_and(|high| !self.is_prepare_certificate(high)) {
             return self.out.ignore(Reason::Invalid);
         }
-        branch.iter().for_each(|block| self.store_block(block));
-        if let Some(high) = &high {
+
+        self.store_prepared_blocks(branch, high.as_ref());
+        self.state.new_views.insert(from, (view, high));
+        self.out.count(Counted::NewViews, self.state.new_view_count(view), self.quorum());
+    }
+
+    /// Stores the block that `high` certifies, after its ancestors in `branch`.
+    fn store_prepared_blocks(&mut self, branch: &[Arc<Block>], high: Option<&Arc<Certificate>>) {
+        for block in branch {
+            self.store_block(block);
+        }
+        if let Some(high) = high {
             self.store_block(&high.block);
         }
-        self.state.new_views.insert(from, (view, high));
-        let others = self.state.new_views.values().filter(|(of, _)| *of == view).count();
-        self.out.count(Counted::NewViews, others + 1, self.quorum());
     }
 
     /// Returns whether `high` is a valid quorum certificate for the prepare phase.
@@ -44,59 +73,70 @@ impl Step<'_> {
     /// extends the highest prepared block among them.
     pub(super) fn propose(&mut self) {
         let view = self.state.view;
-        let waits = self.hotstuff.leader(view) == self.state.me && self.state.proposal.is_none();
-        if !waits || self.state.promise.view >= view || !self.state.has_work() {
+        // A restart loses `proposal`, but the stored vote shows that the leader has been in this
+        // view.
+        let has_proposed = self.state.proposal.is_some() || self.state.promise.view >= view;
+        if !self.is_leader() || has_proposed || !self.state.has_work() {
             return;
         }
-        let here = self.state.new_views.values().filter(|(of, _)| *of == view);
-        let highs: Vec<&Arc<Certificate>> = here.clone().filter_map(|(_, h)| h.as_ref()).collect();
-        // Wait for `NewView` messages from a quorum. The `+ 1` counts the leader, which does not
-        // send one to itself.
-        if here.count() + 1 < usize::from(self.quorum()) {
+        if self.state.new_view_count(view) < usize::from(self.quorum()) {
             return;
         }
-        let mine = self.state.promise.prepared.as_ref();
-        let high = highs.into_iter().chain(mine).max_by_key(|high| high.view).cloned();
-        let Some((path, parent, height)) = self.extension_point(high.as_ref()) else {
-            // The leader lacks the blocks between its last decided block and the highest prepared
-            // block, so it cannot propose. It waits until a peer supplies them or the view times
-            // out.
-            return;
-        };
-        let taken = |request: &_| path.iter().any(|block: &Arc<Block>| block.holds(request));
-        let requests = self.state.pool.next_unapplied(&self.state.store, taken);
-        if requests.is_empty() && path.is_empty() {
-            return;
-        }
-        let block = Block::new(height, parent, view, requests);
+        let high = self.highest_prepare_certificate();
+        let Some(block) = self.build_block(high.as_ref()) else { return };
+
         self.state.proposal = Some(Arc::clone(&block));
         self.store_block(&block);
-        let (branch, entry) = (self.undecided_ancestors(high.as_ref()), self.state.entry.clone());
-        let proposal = Message::Prepare {
+        let branch = self.undecided_ancestors(high.as_ref());
+        self.announce(Message::Prepare {
             view,
             block: Arc::clone(&block),
             high: high.clone(),
             branch: Arc::clone(&branch),
-            entry,
-        };
-        self.broadcast(&proposal);
-        self.state.announced = Some(proposal);
+            entry: self.state.entry.clone(),
+        });
+        // The leader votes on its own proposal like any other replica.
         self.on_prepare(self.state.me, view, &block, high.as_ref(), &branch);
     }
 
-    /// Finds the position of a new block whose parent is the block that certificate `high` is for.
-    /// Returns the new block's undecided ancestors, its parent's hash and its height.
-    fn extension_point(
-        &self,
-        high: Option<&Arc<Certificate>>,
-    ) -> Option<(Vec<Arc<Block>>, BlockId, u64)> {
-        let parent = high.map(|high| &high.block);
-        let id = parent.map_or(BlockId::GENESIS, |block| block.id());
-        if id == self.state.tip() {
-            return Some((Vec::new(), id, self.state.height() + 1));
+    /// Returns the newest prepare certificate among this view's `NewView` messages and the leader's
+    /// own (`highQC`).
+    fn highest_prepare_certificate(&self) -> Option<Arc<Certificate>> {
+        let new_views = self.state.new_views.values().filter(|(view, _)| *view == self.state.view);
+        let reported = new_views.filter_map(|(_, high)| high.as_ref());
+        reported.chain(&self.state.promise.prepared).max_by_key(|high| high.view).cloned()
+    }
+
+    /// Builds a block of pending requests on top of the block that `high` certifies. Returns `None`
+    /// if there is nothing to decide, or if the leader lacks the blocks between its last decided
+    /// block and that one. It then waits until a peer supplies them or the view times out.
+    fn build_block(&self, high: Option<&Arc<Certificate>>) -> Option<Arc<Block>> {
+        let ExtensionPoint { ancestors, parent, height } = self.extension_point(high)?;
+        let is_proposed = |request: &_| ancestors.iter().any(|ancestor| ancestor.holds(request));
+        let requests = self.state.pool.next_unapplied(&self.state.store, is_proposed);
+        if requests.is_empty() && ancestors.is_empty() {
+            return None;
         }
-        let path = self.state.path(parent?)?;
-        Some((path, id, parent?.height() + 1))
+        Some(Block::new(height, parent, self.state.view, requests))
+    }
+
+    /// Broadcasts a message of the leader, and keeps it for retransmission.
+    fn announce(&mut self, msg: Message) {
+        self.broadcast(&msg);
+        self.state.announced = Some(msg);
+    }
+
+    /// Finds the position of a child of the block that `high` certifies. Returns `None` if that
+    /// block does not extend the decided chain, or a block in between is missing.
+    fn extension_point(&self, high: Option<&Arc<Certificate>>) -> Option<ExtensionPoint> {
+        let parent = high.map_or(BlockId::GENESIS, |high| high.block.id());
+        if parent == self.state.tip() {
+            let height = self.state.height() + 1;
+            return Some(ExtensionPoint { ancestors: Vec::new(), parent, height });
+        }
+        let parent_block = &high?.block;
+        let ancestors = self.state.path(parent_block)?;
+        Some(ExtensionPoint { ancestors, parent, height: parent_block.height() + 1 })
     }
 
     /// Collects a vote for the leader's proposal. On `n - f` votes, forms a certificate and
@@ -110,6 +150,7 @@ impl Step<'_> {
         if vote.view != self.state.view || !is_replica(signed.signer(), self.hotstuff.nodes) {
             return self.out.ignore(Reason::Invalid);
         }
+
         let quorum = usize::from(self.quorum());
         let votes = self.state.votes.entry(vote.phase).or_default();
         if votes.len() >= quorum {
@@ -120,12 +161,11 @@ impl Step<'_> {
         if votes.len() < quorum {
             return;
         }
+
         let votes = votes.values().copied().collect();
         let Vote { phase, view, .. } = vote;
         let certificate = Arc::new(Certificate { phase, view, block, votes });
-        let announced = Message::Certified(Arc::clone(&certificate));
-        self.broadcast(&announced);
-        self.state.announced = Some(announced);
+        self.announce(Message::Certified(Arc::clone(&certificate)));
         self.on_certificate(self.state.me, &certificate);
     }
 }
@@ -141,62 +181,63 @@ impl Step<'_> {
         high: Option<&Arc<Certificate>>,
         branch: &Branch,
     ) {
-        let voted = self.state.promise.view >= view;
-        if view != self.state.view || from != self.hotstuff.leader(view) || voted {
-            return self.out.ignore(Reason::late(
-                view,
-                self.state.view,
-                if voted { Reason::Known } else { Reason::Invalid },
-            ));
+        // Vote once per view, and only for a proposal from the current view's leader.
+        let has_voted = self.state.promise.view >= view;
+        if has_voted || view != self.state.view || from != self.hotstuff.leader(view) {
+            let reason = if has_voted { Reason::Known } else { Reason::Invalid };
+            return self.out.ignore(Reason::late(view, self.state.view, reason));
         }
+        // The proposal must be justified by a valid prepare certificate from an earlier view.
         if high.is_some_and(|high| high.view >= view || !self.is_prepare_certificate(high)) {
             return self.out.ignore(Reason::Invalid);
         }
-        branch.iter().for_each(|block| self.store_block(block));
-        if let Some(high) = high {
-            self.store_block(&high.block);
-        }
-        let Some((path, parent, height)) = self.extension_point(high) else {
-            let height = self.state.height() + 1;
+
+        self.store_prepared_blocks(branch, high);
+        // The block cannot be checked without its ancestors, so ask the leader for missing blocks.
+        let Some(ExtensionPoint { ancestors, parent, height }) = self.extension_point(high) else {
             self.out.react(Reaction::AsksToCatchUp);
-            return self.send(from, Message::Fetch { height });
+            return self.send(from, Message::Fetch { height: self.state.height() + 1 });
         };
-        let by = Address::Node(from);
-        if block.parent() != parent || block.height() != height || !self.is_valid(block, &path) {
+
+        let leader = Address::Node(from);
+        let extends_high = block.parent() == parent && block.height() == height;
+        if !extends_high || !self.is_valid(block, &ancestors) {
             if from != self.state.me {
-                self.out.note(ProtocolEvent::Contained { by: "validity check", from: by });
+                self.out.note(ProtocolEvent::Contained { by: "validity check", from: leader });
             }
             return;
         }
-        if !self.is_safe(&path, high) {
-            self.out.note(ProtocolEvent::Contained { by: "lock", from: by });
-            self.out.decide(DecisionKind::KeepsLock(by));
+        if !self.is_safe(&ancestors, high) {
+            self.out.note(ProtocolEvent::Contained { by: "lock", from: leader });
+            self.out.decide(DecisionKind::KeepsLock(leader));
             return;
         }
+
         self.store_block(block);
         self.out.react(Reaction::AcceptsProposal);
         self.vote(Phase::Prepare, block);
     }
 
-    /// Returns whether `block` is valid and repeats no request from its undecided ancestors, which
-    /// are given in `path`. A block without requests is valid only if `path` is not empty: its only
-    /// use is to get those ancestors decided.
-    fn is_valid(&self, block: &Block, path: &[Arc<Block>]) -> bool {
+    /// Returns whether `block` is valid and repeats no request from its undecided `ancestors`. A
+    /// block without requests is valid only if it has such ancestors: its only use is to get them
+    /// decided.
+    fn is_valid(&self, block: &Block, ancestors: &[Arc<Block>]) -> bool {
         if block.requests().is_empty() {
-            return !path.is_empty();
+            return !ancestors.is_empty();
         }
-        let again = |request| path.iter().any(|below| below.holds(request));
-        block.is_valid(&self.state.store) && !block.requests().iter().any(again)
+        let is_repeated = |request| ancestors.iter().any(|ancestor| ancestor.holds(request));
+        block.is_valid(&self.state.store) && !block.requests().iter().any(is_repeated)
     }
 
     /// Returns whether it is safe to vote for a proposal (`safeNode` in the paper). It must extend
     /// the locked block, or have a certificate newer than the lock, which shows that a quorum has
     /// moved on.
-    fn is_safe(&self, path: &[Arc<Block>], high: Option<&Arc<Certificate>>) -> bool {
+    fn is_safe(&self, ancestors: &[Arc<Block>], high: Option<&Arc<Certificate>>) -> bool {
         let Some(locked) = &self.state.promise.locked else { return true };
-        let extends = locked.block.height() <= self.state.height()
-            || path.iter().any(|block| block.id() == locked.block.id());
-        extends || view_of(high) > locked.view
+        // A lock at a height that is already decided no longer restricts the vote.
+        let extends_lock = locked.block.height() <= self.state.height()
+            || ancestors.iter().any(|block| block.id() == locked.block.id());
+        extends_lock || view_of(high) > locked.view
     }
 
     /// Handles a quorum certificate from the leader: votes in the next phase, or executes the block
@@ -210,28 +251,31 @@ impl Step<'_> {
             self.decide(from, certificate);
             return self.enter_with_proof(Entry::Certified(Arc::clone(certificate)));
         }
+
         if certificate.view > self.state.view {
             // The certificate proves that an honest replica has reached a later view, so enter that
             // view.
             self.enter_with_proof(Entry::Certified(Arc::clone(certificate)));
         }
         self.store_block(&certificate.block);
-        match certificate.phase {
-            Phase::Prepare if certificate.view > view_of(self.state.promise.prepared.as_ref()) => {
-                self.state.promise.prepared = Some(Arc::clone(certificate));
+
+        let promise = &mut self.state.promise;
+        let next_phase = match certificate.phase {
+            Phase::Prepare if certificate.view > view_of(promise.prepared.as_ref()) => {
+                promise.prepared = Some(Arc::clone(certificate));
+                Phase::PreCommit
             }
-            Phase::PreCommit if certificate.view > view_of(self.state.promise.locked.as_ref()) => {
-                self.state.promise.locked = Some(Arc::clone(certificate));
+            Phase::PreCommit if certificate.view > view_of(promise.locked.as_ref()) => {
+                promise.locked = Some(Arc::clone(certificate));
                 self.out.decide(DecisionKind::Locks);
+                Phase::Commit
             }
+            // The replica already has a certificate of this phase that is at least as new.
             _ => return,
-        }
-        let next = match certificate.phase {
-            Phase::Prepare => Phase::PreCommit,
-            _ => Phase::Commit,
         };
+        // It is too late to vote in an earlier view, but its certificate must still be stored.
         if certificate.view == self.state.view {
-            self.vote(next, &certificate.block);
+            self.vote(next_phase, &certificate.block);
         } else {
             self.save();
         }
@@ -241,29 +285,20 @@ impl Step<'_> {
     fn vote(&mut self, phase: Phase, block: &Arc<Block>) {
         let view = self.state.view;
         let promise = &mut self.state.promise;
-        let before = promise.voted.filter(|_| promise.view == view);
-        if promise.view > view || before.is_some_and(|before| before >= phase) {
+        let has_voted = promise.last_vote_in(view).is_some_and(|last| last >= phase);
+        if has_voted || promise.view > view {
             return;
         }
-        (promise.view, promise.voted) = (view, Some(phase));
+        promise.view = view;
+        promise.voted = Some(phase);
         self.save();
+
         let signed = self.out.sign(Vote { phase, view, block: block.id() });
         self.state.cast = Some(signed);
-        let leader = self.hotstuff.leader(view);
-        if leader == self.state.me {
+        if self.is_leader() {
             self.on_vote(signed);
         } else {
-            self.send(leader, Message::Vote(signed));
+            self.send(self.hotstuff.leader(view), Message::Vote(signed));
         }
     }
-}
-
-/// Clears the state that belongs to earlier views.
-pub(super) fn clear_view_state(step: &mut Step<'_>) {
-    (step.state.proposal, step.state.announced) = (None, None);
-    step.state.votes.clear();
-    step.state.late.clear();
-    let view = step.state.view;
-    step.state.new_views.retain(|_, (of, _)| *of >= view);
-    step.state.wishes.retain(|_, wish| wish.value().view >= view);
 }

@@ -1,4 +1,11 @@
 //! A `HotStuff` replica's durable and in-memory state.
+//!
+//! `Stable` is what the replica has on disk, and a `Delta` is one write to it. `State` is what it
+//! has in memory. Its `chain` holds the decided blocks, and its `tree` the undecided ones, which
+//! may compete with each other. In field names, a *wish* is a timeout vote.
+//!
+//! A *certificate* is a quorum's votes for one block in one of three phases: prepare, pre-commit
+//! and commit. A block is *prepared* once it has the first, and decided once it has the last.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,6 +31,13 @@ pub struct Promise {
     pub locked: Option<Arc<Certificate>>,
 }
 
+impl Promise {
+    /// Returns the last phase in which the replica voted, if that was in `view`.
+    pub(super) fn last_vote_in(&self, view: u64) -> Option<Phase> {
+        if self.view == view { self.voted } else { None }
+    }
+}
+
 /// Durable state, which survives a crash unless the disk loses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
@@ -33,6 +47,19 @@ pub struct Stable {
     pub branch: Branch,
     /// The decided blocks, starting at height 1.
     pub chain: Vector<DecidedBlock>,
+}
+
+impl Stable {
+    /// Returns whether the decided block at `index` has the hash that its certificate names. A
+    /// block that was decided as an ancestor has no certificate, but its child holds its hash.
+    fn has_expected_hash(&self, index: usize) -> bool {
+        let decided = &self.chain[index];
+        let expected = match &decided.proof {
+            Some(proof) => Some(proof.block.id()),
+            None => self.chain.get(index + 1).map(|child| child.block.parent()),
+        };
+        expected.is_none_or(|hash| hash == decided.block.id())
+    }
 }
 
 /// An update to the durable state.
@@ -49,7 +76,8 @@ impl Delta {
     pub fn persist(&self, stable: &mut Stable) {
         match self {
             Delta::Promise(promise, branch) => {
-                (stable.promise, stable.branch) = (promise.clone(), Arc::clone(branch));
+                stable.promise = promise.clone();
+                stable.branch = Arc::clone(branch);
             }
             Delta::Decided(decided) => {
                 // Discard any stored blocks at or above the new block's height. Such blocks exist
@@ -159,33 +187,35 @@ impl State {
     /// certificate is corrupt, so it and all later blocks must be fetched again. Returns one log
     /// entry per recovered request, and whether corruption was found.
     pub fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
-        let mut slots = Vec::new();
         self.promise = disk.promise.clone();
         self.view = disk.promise.view.max(1);
         for block in &*disk.branch {
             self.tree.insert(block.id(), Arc::clone(block));
         }
-        let certified = [&disk.promise.prepared, &disk.promise.locked];
-        for certificate in certified.into_iter().flatten() {
+        for certificate in [&disk.promise.prepared, &disk.promise.locked].into_iter().flatten() {
             self.tree.insert(certificate.block.id(), Arc::clone(&certificate.block));
         }
+
+        let mut entries = Vec::new();
+        let mut is_corrupt = false;
         for (index, decided) in disk.chain.iter().enumerate() {
             let block = &decided.block;
-            // A block that was decided as an ancestor has no certificate. Its child holds its hash.
-            let hash = match &decided.proof {
-                Some(proof) => Some(proof.block.id()),
-                None => disk.chain.get(index + 1).map(|child| child.block.parent()),
-            };
-            let proven = hash.is_none_or(|hash| hash == block.id());
-            if block.parent() != self.tip() || block.height() != self.height() + 1 || !proven {
-                return (slots, true);
+            let extends_chain = block.parent() == self.tip() && block.height() == self.height() + 1;
+            if !extends_chain || !disk.has_expected_hash(index) {
+                is_corrupt = true;
+                break;
             }
-            block.execute(&mut self.store, |call, _| slots.push(block.slot(call)));
-            self.slots = slots.len() as u64;
+            block.execute(&mut self.store, |call, _| entries.push(block.slot(call)));
+            self.slots = entries.len() as u64;
             self.chain.push_back(decided.clone());
         }
-        self.tree.retain(|_, block| block.height() > disk.chain.len() as u64);
-        (slots, false)
+
+        // Drop the blocks at heights that are decided. After corruption the chain is shorter than
+        // the one on disk, and all blocks are kept.
+        if !is_corrupt {
+            self.tree.retain(|_, block| block.height() > disk.chain.len() as u64);
+        }
+        (entries, is_corrupt)
     }
 
     /// Returns the height of the last decided block.
@@ -209,18 +239,21 @@ impl State {
     /// first. Returns `None` if any is missing or `to` does not extend the decided chain.
     pub fn path(&self, to: &Arc<Block>) -> Option<Vec<Arc<Block>>> {
         let mut path = vec![Arc::clone(to)];
-        let mut below = to.parent();
-        while below != self.tip() {
-            let block = self.tree.get(&below)?;
+        let mut ancestor = to.parent();
+        while ancestor != self.tip() {
+            let block = self.tree.get(&ancestor)?;
+            // The walk has reached a decided height without meeting the tip, so `to` is on a fork.
             if block.height() <= self.height() {
                 return None;
             }
-            below = block.parent();
+            ancestor = block.parent();
             path.push(Arc::clone(block));
         }
         path.reverse();
-        let consecutive = (self.height() + 1..).zip(&path).all(|(k, block)| block.height() == k);
-        consecutive.then_some(path)
+
+        let heights = self.height() + 1..;
+        let is_consecutive = heights.zip(&path).all(|(height, block)| block.height() == height);
+        is_consecutive.then_some(path)
     }
 
     /// Returns whether the block `to` extends the decided chain, and this replica has every block
@@ -243,6 +276,17 @@ impl State {
     /// Returns whether any request or block is waiting to be decided.
     pub fn has_work(&self) -> bool {
         !self.pool.is_empty() || self.open().is_some() || self.waiting.is_some()
+    }
+
+    /// Counts the votes of one phase that this replica has collected as the leader.
+    pub(super) fn vote_count(&self, phase: Phase) -> usize {
+        self.votes.get(&phase).map_or(0, BTreeMap::len)
+    }
+
+    /// Counts the `NewView` messages for `view`. The count includes the leader, which does not send
+    /// one to itself.
+    pub(super) fn new_view_count(&self, view: u64) -> usize {
+        self.new_views.values().filter(|(sender_view, _)| *sender_view == view).count() + 1
     }
 }
 

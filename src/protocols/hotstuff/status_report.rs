@@ -1,94 +1,104 @@
 //! Describes a `HotStuff` replica for the UI: a short status and a detailed report.
-
-use std::sync::Arc;
+//!
+//! The UI shows every protocol as a log, so each request in a block counts as one log entry (a
+//! *slot*), and `state.slots` is the number of decided requests.
+//!
+//! The log ends with the requests of `state.open()`: the highest block that has a quorum of prepare
+//! votes but is not yet decided.
 
 use super::HotStuff;
 use super::message::{Certificate, Phase};
 use super::state::State;
-use crate::protocols::common::blocks_and_mempool::{Block, quorum};
+use crate::protocols::common::blocks_and_mempool::quorum;
 use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
 impl HotStuff {
-    pub(super) fn node_status(&self, s: &State) -> NodeStatus {
-        let leader = self.leader(s.view);
-        let open = s.open().map_or(0, |block| block.requests().len() as u64);
+    pub(super) fn node_status(&self, state: &State) -> NodeStatus {
+        let leader = self.leader(state.view);
         NodeStatus {
-            role: if leader == s.me { Role::Proposer } else { Role::Validator },
-            epoch: s.view,
+            role: if leader == state.me { Role::Proposer } else { Role::Validator },
+            epoch: state.view,
             leader: Some(Address::Node(leader)),
-            length: s.slots + open,
-            decided: s.slots,
+            length: log_length(state),
+            decided: state.slots,
         }
     }
 
-    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
-        let on = |certificate: Option<&Arc<Certificate>>| match certificate {
-            Some(certificate) => format!("{} in view {}", certificate.block.id(), certificate.view),
-            None => "genesis".to_owned(),
-        };
-        let last_vote = match (s.promise.view == s.view, s.promise.voted) {
-            (true, Some(phase)) => phase.word(),
-            _ => "none yet",
-        };
+    /// Returns the detailed report: labelled lines about the state, the last `rows` log entries and
+    /// the contents of the store.
+    pub(super) fn node_report(&self, state: &State, rows: usize) -> Report {
+        let leader = self.leader(state.view);
+        let last_vote = state.promise.last_vote_in(state.view).map_or("none yet", Phase::word);
         let mut lines = vec![
-            ("view", format!("{}, leader {}", s.view, Address::Node(self.leader(s.view)))),
+            ("view", format!("{}, leader {}", state.view, Address::Node(leader))),
             ("last vote", last_vote.to_owned()),
-            ("prepared", on(s.promise.prepared.as_ref())),
-            ("locked on", on(s.promise.locked.as_ref())),
-            ("height", s.height().to_string()),
-            ("failed views", s.failures.to_string()),
-            ("mempool", format!("{} pending", s.pool.len())),
+            ("prepared", describe_certificate(state.promise.prepared.as_deref())),
+            ("locked on", describe_certificate(state.promise.locked.as_deref())),
+            ("height", state.height().to_string()),
+            ("failed views", state.failures.to_string()),
+            ("mempool", format!("{} pending", state.pool.len())),
         ];
-        if s.wished {
-            let wishes = s.wishes.values().filter(|wish| wish.value().view == s.view).count();
-            lines.push(("timeouts", format!("{wishes} of {} needed", quorum(self.nodes))));
+
+        let needed = quorum(self.nodes);
+        let has_timed_out = state.wished;
+        if has_timed_out {
+            let timeouts =
+                state.wishes.values().filter(|vote| vote.value().view == state.view).count();
+            lines.push(("timeouts", format!("{timeouts} of {needed} needed")));
         }
-        if self.leader(s.view) == s.me {
-            let here = s.new_views.values().filter(|(view, _)| *view == s.view).count();
-            lines.push(("NewView", format!("{} of {}", here + 1, quorum(self.nodes))));
+        if leader == state.me {
+            lines.push(("NewView", format!("{} of {needed}", state.new_view_count(state.view))));
             for phase in [Phase::Prepare, Phase::PreCommit, Phase::Commit] {
-                let votes = s.votes.get(&phase).map_or(0, std::collections::BTreeMap::len);
+                let votes = state.vote_count(phase);
                 if votes > 0 {
-                    let text = format!("{} {votes} of {}", phase.word(), quorum(self.nodes));
-                    lines.push(("votes", text));
+                    lines.push(("votes", format!("{} {votes} of {needed}", phase.word())));
                 }
             }
         }
-        let log = log_rows(s, rows);
-        Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
+
+        let log = log_rows(state, rows);
+        Report {
+            glance: self.node_status(state),
+            rows: lines,
+            log,
+            store: state.store.values().collect(),
+        }
     }
+}
+
+fn describe_certificate(certificate: Option<&Certificate>) -> String {
+    match certificate {
+        Some(certificate) => format!("{} in view {}", certificate.block.id(), certificate.view),
+        None => "genesis".to_owned(),
+    }
+}
+
+/// Counts the requests in the decided chain and in the prepared block.
+fn log_length(state: &State) -> u64 {
+    let prepared_requests = state.open().map_or(0, |block| block.requests().len() as u64);
+    state.slots + prepared_requests
 }
 
 /// Returns the last `rows` log rows, oldest first: the decided chain followed by the prepared
-/// block.
-fn log_rows(s: &State, rows: usize) -> Vec<LogRow> {
-    let mut log = Vec::new();
-    let open = s.open().map_or(0, |block| block.requests().len() as u64);
-    let mut slot = s.slots + open;
-    let decided = s.chain.iter().rev().map(|decided| (&decided.block, true));
-    let blocks = s.open().map(|block| (block, false)).into_iter().chain(decided);
-    for (block, decided) in blocks {
-        for row in block_rows(block, decided) {
-            if log.len() >= rows {
-                log.reverse();
-                return log;
-            }
-            log.push(LogRow { slot, ..row });
-            slot = slot.saturating_sub(1);
-        }
-    }
-    log.reverse();
-    log
-}
+/// block. Each request is one row.
+fn log_rows(state: &State, rows: usize) -> Vec<LogRow> {
+    let blocks = state.chain.iter().map(|decided| &decided.block).chain(state.open());
+    let newest_first = blocks
+        .rev()
+        .flat_map(|block| block.requests().iter().rev().map(move |request| (block, request)));
 
-/// Returns a block's requests as log rows, newest first.
-fn block_rows(block: &Block, decided: bool) -> impl Iterator<Item = LogRow> + '_ {
-    block.requests().iter().rev().map(move |request| {
-        let text = match request.value().1 {
+    let mut log = Vec::new();
+    let mut slot = log_length(state);
+    for (block, request) in newest_first.take(rows) {
+        let (_, op) = *request.value();
+        let text = match op {
             Op::Read { key } => format!("read k{key}"),
             Op::Write { key, value } => format!("k{key} := {}", format_value(value)),
         };
-        LogRow { slot: 0, epoch: block.height(), text, decided }
-    })
+        log.push(LogRow { slot, epoch: block.height(), text, decided: slot <= state.slots });
+        slot = slot.saturating_sub(1);
+    }
+    log.reverse();
+    log
 }

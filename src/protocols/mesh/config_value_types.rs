@@ -1,4 +1,6 @@
 //! Value types for service graph files: ordered maps, service times, request rates and call counts.
+//!
+//! Durations are `Span`s, whose `.0` is a number of microseconds.
 
 use std::f64::consts::{SQRT_2, TAU};
 use std::fmt;
@@ -37,7 +39,7 @@ impl<T> Named<T> {
     }
 
     pub fn get(&self, name: &str) -> Option<&T> {
-        self.place(name).map(|place| &self.0[place].1)
+        self.index_of(name).map(|index| self.value_at(index))
     }
 
     pub fn is_empty(&self) -> bool {
@@ -77,11 +79,11 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for EntriesVisitor<T> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Named<T>, A::Error> {
-        let mut found = Named::default();
+        let mut entries = Named::default();
         while let Some((name, value)) = map.next_entry::<String, T>()? {
-            found.0.push((name, value));
+            entries.0.push((name, value));
         }
-        Ok(found)
+        Ok(entries)
     }
 }
 
@@ -109,11 +111,11 @@ impl<'de, T: Deserialize<'de> + Default> Visitor<'de> for NamesOrEntries<T> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut names: A) -> Result<Named<T>, A::Error> {
-        let mut found = Named::default();
+        let mut entries = Named::default();
         while let Some(name) = names.next_element::<String>()? {
-            found.0.push((name, T::default()));
+            entries.0.push((name, T::default()));
         }
-        Ok(found)
+        Ok(entries)
     }
 }
 
@@ -149,8 +151,11 @@ impl ServiceTime {
     pub(crate) fn mean(self) -> Span {
         match self {
             ServiceTime::Mean(mean) => mean,
-            ServiceTime::Percentiles(of) => {
-                Span((of.p50.0 as f64 * libm::exp(of.sigma() * of.sigma() / 2.0)) as u64)
+            ServiceTime::Percentiles(percentiles) => {
+                let median = percentiles.p50.0 as f64;
+                let sigma = percentiles.sigma();
+                // The mean of a log-normal distribution is its median times exp(σ² / 2).
+                Span((median * libm::exp(sigma * sigma / 2.0)) as u64)
             }
         }
     }
@@ -159,9 +164,18 @@ impl ServiceTime {
     pub(crate) fn fraction_above(self, limit: Span) -> f64 {
         match self {
             ServiceTime::Mean(mean) => libm::exp(-(limit.0 as f64) / mean.0 as f64),
-            ServiceTime::Percentiles(of) if of.p50 == of.p99 => f64::from(of.p50 > limit),
-            ServiceTime::Percentiles(of) => {
-                let deviations = libm::log(limit.0 as f64 / of.p50.0 as f64) / of.sigma();
+            // The service time is constant.
+            ServiceTime::Percentiles(Percentiles { p50, p99 }) if p50 == p99 => {
+                if p50 > limit {
+                    1.0
+                } else {
+                    0.0
+                }
+            }
+            ServiceTime::Percentiles(percentiles) => {
+                let median = percentiles.p50.0 as f64;
+                let deviations = libm::log(limit.0 as f64 / median) / percentiles.sigma();
+                // The probability that a standard normal value exceeds `deviations`.
                 libm::erfc(deviations / SQRT_2) / 2.0
             }
         }
@@ -172,12 +186,16 @@ impl ServiceTime {
         let mut uniform = || draw(&(1..=TAIL_STEPS));
         match self {
             ServiceTime::Mean(Span::ZERO) => Span::ZERO,
+            // `tail` turns a uniform sample into an exponential one.
             ServiceTime::Mean(mean) => tail(uniform(), mean),
-            ServiceTime::Percentiles(of) => {
+            ServiceTime::Percentiles(percentiles) => {
                 // Sample a standard normal value from two uniform ones (the Box-Muller transform).
-                let [u, v] = [uniform(), uniform()].map(|drawn| drawn as f64 / TAIL_STEPS as f64);
+                let u = uniform() as f64 / TAIL_STEPS as f64;
+                let v = uniform() as f64 / TAIL_STEPS as f64;
                 let normal = libm::sqrt(-2.0 * libm::log(u)) * libm::cos(TAU * v);
-                let micros = libm::round(of.p50.0 as f64 * libm::exp(of.sigma() * normal));
+
+                let median = percentiles.p50.0 as f64;
+                let micros = libm::round(median * libm::exp(percentiles.sigma() * normal));
                 Span(micros as u64).min(Span::LONGEST)
             }
         }
@@ -231,7 +249,7 @@ impl PerTime {
         PerTime { thousandths: calls * 1_000, period: Span::secs(1) }
     }
 
-    /// Returns the mean interval between requests.
+    /// Returns the mean interval between requests, which is at least one microsecond.
     pub const fn gap(self) -> Span {
         let gap = self.period.0 * 1_000 / self.thousandths;
         Span(if gap == 0 { 1 } else { gap })
@@ -240,7 +258,8 @@ impl PerTime {
 
 impl fmt::Display for PerTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let unit = UNITS.iter().find(|(_, per)| *per == self.period).map_or("s", |(unit, _)| unit);
+        let unit =
+            UNITS.iter().find(|(_, period)| *period == self.period).map_or("s", |(unit, _)| unit);
         f.pad(&format!("{}/{unit}", self.thousandths as f64 / 1_000.0))
     }
 }
@@ -249,23 +268,27 @@ impl FromStr for PerTime {
     type Err = String;
 
     fn from_str(text: &str) -> Result<PerTime, String> {
-        let wrong = || {
+        parse_rate(text).ok_or_else(|| {
             format!(
                 "`{text}` isn't a request rate; expected a count per unit of time, such as \
                  \"100/s\" (s, m, h)"
             )
-        };
-        let (number, unit) = text.split_once('/').ok_or_else(wrong)?;
-        let number: f64 = number.trim().parse().map_err(|_| wrong())?;
-        let unit = unit.trim().to_lowercase();
-        let per =
-            UNITS.iter().find(|(candidate, _)| !unit.is_empty() && unit.starts_with(candidate));
-        let (_, per) = per.ok_or_else(wrong)?;
-        if !(0.001..=1e9).contains(&number) {
-            return Err(wrong());
-        }
-        Ok(PerTime { thousandths: libm::round(number * 1_000.0) as u64, period: *per })
+        })
     }
+}
+
+/// Parses a rate such as `100/s` or `20 / sec`. Only the first letter of the unit counts.
+fn parse_rate(text: &str) -> Option<PerTime> {
+    let (count, unit) = text.split_once('/')?;
+    let count: f64 = count.trim().parse().ok()?;
+    // A count is stored in thousandths, so 0.001 is the smallest.
+    if !(0.001..=1e9).contains(&count) {
+        return None;
+    }
+
+    let unit = unit.trim().to_lowercase();
+    let &(_, period) = UNITS.iter().find(|(letter, _)| unit.starts_with(letter))?;
+    Some(PerTime { thousandths: libm::round(count * 1_000.0) as u64, period })
 }
 
 impl Serialize for PerTime {
@@ -320,12 +343,12 @@ impl Serialize for Times {
 
 impl<'de> Deserialize<'de> for Times {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Times, D::Error> {
-        let found = f64::deserialize(deserializer)?;
-        if (0.0..=Times::MOST).contains(&found) {
-            return Ok(Times(libm::round(found * 1e6) as u32));
+        let mean = f64::deserialize(deserializer)?;
+        if (0.0..=Times::MOST).contains(&mean) {
+            return Ok(Times(libm::round(mean * 1e6) as u32));
         }
         let message =
-            format!("`{found}` isn't a valid number of calls; expected 0 to {}", Times::MOST);
+            format!("`{mean}` isn't a valid number of calls; expected 0 to {}", Times::MOST);
         Err(de::Error::custom(message))
     }
 }

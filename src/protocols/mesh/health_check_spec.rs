@@ -1,19 +1,33 @@
 //! The scenario file settings of a service's health check.
+//!
+//! `CheckSpec` is public and released, so its fields cannot change. Two later settings are
+//! therefore encoded in the existing fields:
+//!
+//! - `sends_request: true` is a marker at the end of the list of dependencies.
+//! - `health_check: None` is a check whose failure threshold and timeout are zero.
+//!
+//! `CheckFields` is the form that files use, and converts to and from `CheckSpec`.
+//!
+//! An instance that passes its check sends a health report to its callers. They send requests only
+//! to the instances whose reports keep arriving, which are said to be *in rotation*.
 
 use serde::{Deserialize, Serialize};
 
 use crate::sim::{Rate, Span, SpanRange};
 
-/// Stands for `sends_request: true`, because the released struct cannot get another field. No
-/// service can have this name.
-const REQUEST: &str = "<request>";
+/// The entry of `CheckSpec::asks` that encodes `sends_request: true`. No service can have this
+/// name.
+const REQUEST_MARKER: &str = "<request>";
+/// A year, which is longer than any run. Without a health check, an instance is never taken out of
+/// rotation for its silence.
+const LONGER_THAN_ANY_RUN: Span = Span::secs(365 * 24 * 3_600);
 
 /// The configuration of a health check. An instance that fails it is taken out of rotation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(from = "CheckFields", into = "CheckFields")]
 pub struct CheckSpec {
     /// Dependencies that must respond for the check to pass. If empty, the check fails only when
-    /// the instance is not running. A last entry of `"<request>"` stands for `sends_request: true`.
+    /// the instance is not running. A last entry of `"<request>"` encodes `sends_request: true`.
     pub asks: Vec<String>,
     /// Interval between health checks.
     pub every: Span,
@@ -52,31 +66,34 @@ impl CheckSpec {
     /// Returns the time without a health report after which an instance is taken out of rotation.
     pub fn within(&self) -> Span {
         if self.is_absent() {
-            return Span::secs(365 * 24 * 3_600);
+            return LONGER_THAN_ANY_RUN;
         }
         Span(self.every.0 * u64::from(self.misses)) + self.timeout
     }
 
     /// Returns whether the check sends a real request to its instance.
     pub(crate) fn sends_request(&self) -> bool {
-        self.asks.last().is_some_and(|name| name == REQUEST)
+        self.asks.last().is_some_and(|name| name == REQUEST_MARKER)
     }
 
+    /// Returns the names of the dependencies that must respond for the check to pass.
     pub(crate) fn dependencies(&self) -> &[String] {
-        &self.asks[..self.asks.len() - usize::from(self.sends_request())]
+        if self.sends_request() { &self.asks[..self.asks.len() - 1] } else { &self.asks }
     }
 
+    /// Removes the dependencies, but keeps the marker for `sends_request`.
     pub(crate) fn clear_dependencies(&mut self) {
         self.asks.drain(..self.dependencies().len());
     }
 
-    pub(crate) fn add_request(&mut self) {
+    /// Turns `sends_request` on.
+    pub(crate) fn enable_sends_request(&mut self) {
         if !self.sends_request() {
-            self.asks.push(REQUEST.to_owned());
+            self.asks.push(REQUEST_MARKER.to_owned());
         }
     }
 
-    /// Stands for `health_check: None`, because the released field cannot become an `Option`.
+    /// Returns the value that encodes `health_check: None`.
     fn absent() -> CheckSpec {
         CheckSpec { misses: 0, timeout: Span::ZERO, ..CheckSpec::default() }
     }
@@ -85,18 +102,22 @@ impl CheckSpec {
         self.misses == 0 && *self == CheckSpec::absent()
     }
 
+    /// Deserialises a health check or `None`.
     pub(super) fn read<'de, D: serde::Deserializer<'de>>(
         deserializer: D,
     ) -> Result<CheckSpec, D::Error> {
         Ok(Option::deserialize(deserializer)?.unwrap_or_else(CheckSpec::absent))
     }
 
+    /// Serialises a health check, or `None` if it is absent.
     pub(super) fn write<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        (!self.is_absent()).then_some(self).serialize(serializer)
+        let check = if self.is_absent() { None } else { Some(self) };
+        check.serialize(serializer)
     }
 }
 
-/// A health check as a file has it.
+/// The form of a health check in a scenario file. A renamed field is read under either name, but
+/// written under its former one, because replays store a hash of the written text.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename = "Check")]
 struct CheckFields {
@@ -140,7 +161,7 @@ impl From<CheckFields> for CheckSpec {
             fields;
         let mut check = CheckSpec { asks, every, timeout, misses, keep, holds, back, uses_worker };
         if fields.sends_request {
-            check.add_request();
+            check.enable_sends_request();
         }
         check
     }

@@ -3,6 +3,9 @@
 //! Operators notice an outage by monitoring one of their dependencies, diagnose it, and then use
 //! their tools, which are services in the same system. If the tools depend on the failed service,
 //! the operators are locked out and must repair it on site.
+//!
+//! A team of operators is simulated as a service with a `repairs` setting. Its health check is its
+//! monitoring, and using its tools means calling its dependencies.
 
 use std::mem;
 
@@ -10,7 +13,6 @@ use super::Timer;
 use super::instance::Step;
 use super::instance::state::WorkOrigin;
 use super::message::Message;
-use super::resolved_graph::ResolvedService;
 use crate::sim::ProtocolEvent;
 use crate::sim::event_and_timer_text::OUTAGE_NOTICED;
 use crate::sim::protocol::trace_events::LOCKED_OUT;
@@ -23,19 +25,28 @@ impl Step<'_> {
         if is_healthy {
             return self.end_incident_response();
         }
-        self.state.people.misses = self.state.people.misses.saturating_add(1);
-        if self.state.people.misses < self.service.spec.check.misses
-            || mem::replace(&mut self.state.people.at_work, true)
-        {
+
+        let failure_threshold = self.service.spec.check.misses;
+        let operators = &mut self.state.people;
+        operators.misses = operators.misses.saturating_add(1);
+        if operators.misses < failure_threshold || operators.at_work {
             return;
         }
+        operators.at_work = true;
         self.out.note(ProtocolEvent::Other(OUTAGE_NOTICED, [0; 2]));
+        // If the scenario scripts the operators' actions, the script replaces the repair below.
         if !repairs.actions.is_empty() {
-            return self.begin_response();
+            return self.begin_scripted_response();
         }
-        let (after, by_hand) = (repairs.after, &repairs.by_hand.0);
-        self.out.arm(Timer::Tools, after..=after);
-        self.out.arm(Timer::Hands, after + *by_hand.start()..=after + *by_hand.end());
+
+        // After the diagnosis, the operators try their tools (`Timer::Tools`) and also start a
+        // manual repair (`Timer::Hands`). Whichever succeeds first ends the outage.
+        let diagnosis_time = repairs.after;
+        let manual_repair_time = &repairs.by_hand.0;
+        let earliest = diagnosis_time + *manual_repair_time.start();
+        let latest = diagnosis_time + *manual_repair_time.end();
+        self.arm(Timer::Tools, diagnosis_time);
+        self.out.arm(Timer::Hands, earliest..=latest);
     }
 
     /// Makes the operators try their repair tools, by calling the services that those tools depend
@@ -46,61 +57,67 @@ impl Step<'_> {
         }
     }
 
-    /// Returns the dependency that gives the operators out-of-band access.
-    pub fn out_of_band(&self) -> Option<&String> {
-        self.service.spec.repairs.as_ref()?.out_of_band.as_ref()
+    /// Returns the dependency that gives the operators out-of-band access: a second route that they
+    /// try if their tools fail.
+    pub fn out_of_band(&self) -> Option<&str> {
+        self.service.spec.repairs.as_ref()?.out_of_band.as_deref()
     }
 
     /// Handles the result of the operators' attempt to use their repair tools. If the tools work,
     /// repairs the system. Otherwise reports that the operators are locked out, and retries later.
-    pub fn on_tools_result(&mut self, works: bool) {
-        if !self.state.people.at_work {
+    pub fn on_tools_result(&mut self, tools_work: bool) {
+        let operators = &mut self.state.people;
+        if !operators.at_work {
             return;
         }
-        if works {
+        if tools_work {
             return self.repair();
         }
-        if !mem::replace(&mut self.state.people.locked_out, true) {
-            self.out.note(ProtocolEvent::Impaired { by: LOCKED_OUT });
+
+        if !operators.locked_out {
+            operators.locked_out = true;
+            self.report_impaired(LOCKED_OUT);
         }
         self.try_tools_later();
     }
 
     pub fn try_tools_later(&mut self) {
-        let every = self.service.spec.check.every;
-        self.out.arm(Timer::Tools, every..=every);
+        let monitoring_interval = self.service.spec.check.every;
+        self.arm(Timer::Tools, monitoring_interval);
     }
 
     /// Undoes all admin commands and repairs any other faults.
     pub fn repair(&mut self) {
-        let parts = &self.mesh.layout.parts;
-        let commands = parts.iter().filter_map(|part| part.spec.command.as_ref());
-        for command in commands {
-            let stopped = parts.iter().find(|part| part.name == command.stops);
-            for instance in stopped.into_iter().flat_map(ResolvedService::copies) {
+        let services = &self.graph.parts;
+        for command in services.iter().filter_map(|service| service.spec.command.as_ref()) {
+            for instance in self.graph.instances(&command.stops) {
                 self.out.send(instance, Message::Start);
             }
         }
+        // The simulator reacts to this event by healing all active faults except software bugs.
         self.out.note(ProtocolEvent::Repairs);
         self.end_incident_response();
     }
 
     fn end_incident_response(&mut self) {
-        self.state.people.misses = 0;
-        if mem::take(&mut self.state.people.at_work) {
+        let operators = mem::take(&mut self.state.people);
+        if operators.at_work {
             self.out.disarm(Timer::Tools);
             self.out.disarm(Timer::Hands);
         }
-        if mem::take(&mut self.state.people.locked_out) {
-            self.out.note(ProtocolEvent::Mended { by: LOCKED_OUT });
+        if operators.locked_out {
+            self.report_recovered(LOCKED_OUT);
         }
     }
 
-    /// Returns whether the dependency at `index` is the one that the operators monitor.
-    pub fn monitors_dependency(&self, index: usize) -> bool {
+    /// Returns whether the operators monitor the dependency at this index. By default, they monitor
+    /// the first.
+    pub fn monitors_dependency(&self, dependency: usize) -> bool {
         let repairs = self.service.spec.repairs.as_ref();
-        let named = repairs.and_then(|repairs| repairs.watches.as_ref());
-        named.map_or(index == 0, |name| self.service.spec.needs.0[index].0 == *name)
+        match repairs.and_then(|repairs| repairs.watches.as_deref()) {
+            Some(monitored) => self.service.dependency_name(dependency) == monitored,
+            None => dependency == 0,
+        }
     }
 }
 

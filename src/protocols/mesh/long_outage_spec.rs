@@ -27,6 +27,7 @@ pub struct ReplicaSpec {
     /// Time between two fetches of the primary's log.
     pub interval: Span,
     /// Catch-up speed: seconds of the primary's log that a lagging replica applies per second.
+    /// `Times` serves here as a plain decimal factor.
     pub catch_up: Times,
     /// The replication lag beyond which the replica's responses are marked as stale.
     pub max_lag: Span,

@@ -1,4 +1,11 @@
 //! Messages between service instances: requests, responses, health reports and admin commands.
+//!
+//! The trace stores each message as a `MessageSummary`: one of the `MessageKind`s below, and up to
+//! four numbers, which the kind's `fields` name.
+//!
+//! The names of kinds and fields appear in saved traces. In `fields`, `number` is the call ID and
+//! `copies` a number of instances. The others in a response are flags: `lacking` (degraded), `old`
+//! (stale), `busy` (overloaded) and `limit` (too many connections).
 
 use super::Control;
 use super::resolved_graph::Kind;
@@ -103,7 +110,8 @@ impl Answer {
         self.outcome().failure()
     }
 
-    /// Converts the status to a client outcome.
+    /// Converts the status to a client outcome. `Outcome` is shared with the key-value protocols,
+    /// so `Written` here means full success, and `Refused` means any error response.
     pub const fn outcome(self) -> Outcome {
         match self {
             Answer::Whole => Outcome::Written,
@@ -177,33 +185,17 @@ impl Message {
     /// Returns the message's kind and key fields for the trace.
     pub const fn detail(self) -> MessageSummary {
         match self {
-            Message::Ask { call, kind: Kind(kind @ 1..) }
-            | Message::BoundedRequest { call, kind: Kind(kind @ 1..), .. } => {
-                MessageSummary::new(&TYPED_REQUEST, [call as u64, kind as u64, 0, 0])
+            Message::Ask { call, kind } | Message::BoundedRequest { call, kind, .. } => {
+                request_summary(call, kind)
             }
-            Message::Ask { call, .. }
-            | Message::BoundedRequest { call, .. }
-            | Message::Probe { call } => MessageSummary::new(&REQUEST, [call as u64, 0, 0, 0]),
-            Message::Answer { call, with } if with.serves() => {
-                let (less, old) = (matches!(with, Answer::Less), matches!(with, Answer::Old));
-                MessageSummary::new(&RESPONSE, [call as u64, less as u64, old as u64, 0])
-            }
-            Message::Answer {
-                call,
-                with: with @ (Answer::Refused | Answer::TooManyConnections),
-            } => {
-                let at_limit = matches!(with, Answer::TooManyConnections);
-                MessageSummary::new(&REFUSED, [call as u64, at_limit as u64, 0, 0])
-            }
-            Message::Answer { call, with } => MessageSummary::new(
-                &ERROR,
-                [call as u64, matches!(with, Answer::Busy) as u64, 0, 0],
-            ),
+            Message::Probe { call } => MessageSummary::new(&REQUEST, [call as u64, 0, 0, 0]),
+            Message::Answer { call, with: status } => response_summary(call, status),
             Message::Well => MessageSummary::new(&HEALTH_REPORT, [0; 4]),
             Message::Leaving => MessageSummary::new(&LEAVING, [0; 4]),
+            // `busy` is in thousandths of a worker, and the trace shows whole workers.
             Message::Load { busy, .. } => MessageSummary::new(&LOAD, [busy / 1_000, 0, 0, 0]),
-            Message::May { copies, .. } => {
-                MessageSummary::new(&APPROVAL_REQUEST, [copies as u64, 0, 0, 0])
+            Message::May { copies: instances, .. } => {
+                MessageSummary::new(&APPROVAL_REQUEST, [instances as u64, 0, 0, 0])
             }
             Message::Stop { .. } => MessageSummary::new(&STOP, [0; 4]),
             Message::Start => MessageSummary::new(&START, [0; 4]),
@@ -212,21 +204,44 @@ impl Message {
     }
 }
 
+const fn request_summary(call: u32, kind: Kind) -> MessageSummary {
+    match kind {
+        // Type 0 is the default type, which has no name.
+        Kind(0) => MessageSummary::new(&REQUEST, [call as u64, 0, 0, 0]),
+        Kind(number) => MessageSummary::new(&TYPED_REQUEST, [call as u64, number as u64, 0, 0]),
+    }
+}
+
+/// Summarises a response. The values after the call ID are flags, which `label` reads.
+const fn response_summary(call: u32, status: Answer) -> MessageSummary {
+    let call = call as u64;
+    match status {
+        Answer::Whole => MessageSummary::new(&RESPONSE, [call, 0, 0, 0]),
+        Answer::Less => MessageSummary::new(&RESPONSE, [call, 1, 0, 0]),
+        Answer::Old => MessageSummary::new(&RESPONSE, [call, 0, 1, 0]),
+        Answer::Failed => MessageSummary::new(&ERROR, [call, 0, 0, 0]),
+        Answer::Busy => MessageSummary::new(&ERROR, [call, 1, 0, 0]),
+        Answer::Refused => MessageSummary::new(&REFUSED, [call, 0, 0, 0]),
+        Answer::TooManyConnections => MessageSummary::new(&REFUSED, [call, 1, 0, 0]),
+    }
+}
+
 /// Returns the long and short display labels of a message, or `None` to use the name of its kind.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
-    Some(match summary.kind.name {
-        "Well" => ("healthy", "healthy"),
-        "Call" => ("request", "request"),
-        "Response" if summary.values[1] == 1 => ("partial response", "partial"),
-        "Response" if summary.values[2] == 1 => ("stale response", "stale"),
-        "Response" => ("response", "response"),
-        "Error" if summary.values[1] == 1 => ("overloaded", "busy"),
-        "Error" => ("error", "error"),
-        "Refused" if summary.values[1] == 1 => ("too many connections", "refused"),
-        "Refused" => ("connection refused", "refused"),
-        "Leaving" => ("terminating", "leaving"),
-        "Load" => ("metrics", "metrics"),
-        "Command?" => ("audit request", "audit"),
+    // A 1 in the values is a flag that `response_summary` has set.
+    Some(match (summary.kind.name, summary.values) {
+        ("Well", _) => ("healthy", "healthy"),
+        ("Call", _) => ("request", "request"),
+        ("Response", [_, 1, ..]) => ("partial response", "partial"),
+        ("Response", [_, _, 1, _]) => ("stale response", "stale"),
+        ("Response", _) => ("response", "response"),
+        ("Error", [_, 1, ..]) => ("overloaded", "busy"),
+        ("Error", _) => ("error", "error"),
+        ("Refused", [_, 1, ..]) => ("too many connections", "refused"),
+        ("Refused", _) => ("connection refused", "refused"),
+        ("Leaving", _) => ("terminating", "leaving"),
+        ("Load", _) => ("metrics", "metrics"),
+        ("Command?", _) => ("audit request", "audit"),
         _ => return None,
     })
 }

@@ -28,8 +28,11 @@
 //! liveness probes, connection limits, message queues, autoscaling, leases, replication and
 //! updates.
 //!
+//! Released names say "part" for a service, "copy" for an instance and "need" for a dependency.
+//!
 //! Non-goals: request payloads.
 
+mod accessors;
 pub mod config_value_types;
 pub(crate) mod facts;
 mod health_check_spec;
@@ -59,7 +62,7 @@ pub use spec::{
 };
 pub use validate::{InvalidGraph, PathSegment};
 
-use super::{Entry as Listed, ProtocolSpec};
+use super::{Entry, ProtocolSpec};
 #[doc(hidden)]
 pub use crate::compat::modules::protocols_mesh::*;
 #[doc(hidden)]
@@ -70,24 +73,29 @@ use crate::sim::{
 };
 
 /// The service graph's name, description and defaults, as listed in `PROTOCOLS`.
-pub static ENTRY: Listed = Listed {
+pub static ENTRY: Entry = Entry {
     name: "mesh",
     also: &["services", "your own system"],
     title: "your own services, with dependencies, pools, queues, retries and health checks",
+    // The faults that the system tolerates. `breaks` has those that it does not.
     bears: "whatever its configuration allows for: spare instances, short queues, retries in one \
             layer only",
     breaks: "a slow service exhausts the connection pools of its callers; retries multiply across \
              layers; a health check that depends on other services removes healthy instances",
+    // How the system works without faults.
     ordinary: "Users send requests to a service, which calls its dependencies in turn. Each \
                instance reports its health periodically.",
+    // What the display calls the generic fields of a node's status.
     words: Terminology { length: "busy", card: "connections", ..Terminology::NONE },
     source: "Little 1961; Erlang 1917; Bronson et al., HotOS 2021",
     nodes: 1..=1_000,
+    // What a Byzantine instance sends, in the order of the `LieKind`s in `forge`.
     lies: [
         "an error instead of a response, to some callers",
         "a stale response",
         "that its queue is full",
     ],
+    // The properties that are checked in each run.
     judged: &[
         "served",
         "whole",
@@ -112,6 +120,7 @@ pub static ENTRY: Listed = Listed {
         &message::APPROVAL_REQUEST,
         &message::STOP,
         &message::START,
+        // The messages for replication, update rollouts and operators' actions.
         &long_outage::KINDS[0],
         &long_outage::KINDS[1],
         &long_outage::KINDS[2],
@@ -126,28 +135,31 @@ pub static ENTRY: Listed = Listed {
 
 /// Returns a typical three-tier system: web, application and database.
 pub fn example() -> MeshSpec {
-    let need = |name: &str, pool, timeout| {
-        let how = NeedSpec { pool, timeout: Span::secs(timeout), ..NeedSpec::default() };
-        Named(vec![(name.to_owned(), how)])
-    };
-    let part = |copies, takes, needs| PartSpec {
-        copies,
-        takes: Span::millis(takes),
-        needs,
-        ..PartSpec::default()
-    };
     let users = PartSpec {
         calls: Some(PerTime::second(50)),
-        needs: need("web", 1_024, 3),
+        needs: one_dependency("web", NeedSpec { timeout: Span::secs(3), ..NeedSpec::default() }),
         ..PartSpec::default()
     };
-    let parts = [
-        ("users", users),
-        ("web", part(2, 2, need("api", 1_024, 2))),
-        ("api", part(1, 5, need("db", 10, 1))),
-        ("db", part(1, 20, Named::default())),
-    ];
-    MeshSpec { parts: Named(parts.map(|(name, part)| (name.to_owned(), part)).to_vec()) }
+    let web = PartSpec {
+        copies: 2,
+        takes: Span::millis(2),
+        needs: one_dependency("api", NeedSpec { timeout: Span::secs(2), ..NeedSpec::default() }),
+        ..PartSpec::default()
+    };
+    let small_pool = NeedSpec { pool: 10, timeout: Span::secs(1), ..NeedSpec::default() };
+    let api = PartSpec {
+        takes: Span::millis(5),
+        needs: one_dependency("db", small_pool),
+        ..PartSpec::default()
+    };
+    let db = PartSpec { takes: Span::millis(20), ..PartSpec::default() };
+
+    let services = [("users", users), ("web", web), ("api", api), ("db", db)];
+    MeshSpec { parts: Named(services.map(|(name, service)| (name.to_owned(), service)).to_vec()) }
+}
+
+fn one_dependency(name: &str, spec: NeedSpec) -> Named<NeedSpec> {
+    Named(vec![(name.to_owned(), spec)])
 }
 
 /// The switch that lets caches refresh their entries before they expire. It is on by default.
@@ -220,8 +232,8 @@ impl Mesh {
         Mesh { layout: Arc::new(ServiceGraph::new(spec)) }
     }
 
-    fn service_of(&self, me: Address) -> &ResolvedService {
-        self.layout.of(me).expect("there are as many nodes as the parts have copies")
+    fn service_of(&self, node: Address) -> &ResolvedService {
+        self.layout.service_of(node).expect("every node is an instance of a service")
     }
 }
 
@@ -237,20 +249,22 @@ impl Protocol for Mesh {
     fn boot(&self, me: Address, disk: Option<&DiskContents>, out: &mut Outbox<Mesh>) -> State {
         let service = self.service_of(me);
         let mut state = State::new(me, service, &self.layout);
-        Step { mesh: self, service, state: &mut state, out }.boot(disk);
+        Step { graph: &self.layout, service, state: &mut state, out }.boot(disk);
         state
     }
 
     fn step(&self, state: &mut State, event: Event<Mesh>, out: &mut Outbox<Mesh>) {
         let service = self.service_of(state.me);
-        Step { mesh: self, service, state, out }.handle(event);
+        Step { graph: &self.layout, service, state, out }.handle(event);
     }
 
+    /// Turns an on/off setting on or off. Returns `false` if this protocol has no such setting.
     fn set(&mut self, switch: &str, on: bool) -> bool {
-        if switch == CACHE_REFRESH {
-            Arc::make_mut(&mut self.layout).refreshes_caches = on;
+        if switch != CACHE_REFRESH {
+            return false;
         }
-        switch == CACHE_REFRESH
+        Arc::make_mut(&mut self.layout).refreshes_caches = on;
+        true
     }
 
     fn persist(stable: &mut DiskContents, write: &DiskWrite) {
@@ -259,30 +273,32 @@ impl Protocol for Mesh {
 
     fn exit(&self, state: &mut State, why: Exit, out: &mut Outbox<Mesh>) {
         let service = self.service_of(state.me);
-        Step { mesh: self, service, state, out }.exit(why);
+        Step { graph: &self.layout, service, state, out }.exit(why);
     }
 
+    /// Returns the time after which the liveness probe restarts a process that hangs.
     fn hang_limit(&self, node: Address) -> Option<Span> {
-        let probe = self.layout.of(node)?.spec.liveness.as_ref()?;
+        let probe = self.layout.service_of(node)?.spec.liveness.as_ref()?;
         Some(Span(probe.interval.0 * u64::from(probe.failure_threshold)) + probe.timeout)
     }
 
-    fn rejection(msg: &Message, how: Rejection) -> Option<Message> {
-        let (call, with) = match (*msg, how) {
-            (
-                Message::Ask { call, .. } | Message::BoundedRequest { call, .. },
-                Rejection::Error,
-            ) => (call, Answer::Failed),
-            (
-                Message::Ask { call, .. }
-                | Message::BoundedRequest { call, .. }
-                | Message::Probe { call }
-                | Message::May { call, .. },
-                Rejection::Refused,
-            ) => (call, Answer::Refused),
+    /// Returns the response that the sender of `msg` receives if the simulator rejects the message.
+    fn rejection(msg: &Message, rejection: Rejection) -> Option<Message> {
+        let status = match rejection {
+            Rejection::Error => Answer::Failed,
+            Rejection::Refused => Answer::Refused,
+        };
+        let call = match *msg {
+            Message::Ask { call, .. } | Message::BoundedRequest { call, .. } => call,
+            // A probe or a request for approval fails only if its connection is refused.
+            Message::Probe { call } | Message::May { call, .. }
+                if rejection == Rejection::Refused =>
+            {
+                call
+            }
             _ => return None,
         };
-        Some(Message::Answer { call, with })
+        Some(Message::Answer { call, with: status })
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
@@ -294,7 +310,7 @@ impl Protocol for Mesh {
     }
 
     fn report(&self, state: &State, _rows: usize) -> Report {
-        status_report::node_report(self, self.service_of(state.me), state)
+        status_report::node_report(&self.layout, self.service_of(state.me), state)
     }
 
     fn pressure(&self, state: &State) -> Option<Utilisation> {
@@ -305,48 +321,61 @@ impl Protocol for Mesh {
         msg.detail()
     }
 
+    /// Returns a timer's name in the trace, and whether it is a timeout that waits for a message.
     fn timer(timer: &Timer) -> TimerKind {
-        let (name, awaits) = match timer {
-            Timer::Work(_) => (WORK_TIMER, false),
-            Timer::Reply(_) => ("timeout", true),
-            Timer::Again(_) => ("retry", false),
-            Timer::Beat => ("health check", false),
-            Timer::Silence { .. } => ("silence", true),
-            Timer::Renew => ("renewal", false),
-            Timer::Order => ("command", false),
-            Timer::Undo => ("unconfirmed", false),
-            Timer::Tools => ("tools", false),
-            Timer::Hands => ("by hand", false),
-            Timer::Hedge(_) => ("hedge timer", false),
-            Timer::Liveness => ("liveness probe", false),
-            Timer::ProbeTimeout(_) => ("probe timeout", true),
-            Timer::Launch => ("launch timer", false),
-            Timer::Ready => ("start-up timer", false),
-            Timer::Deliver(_) => ("delivery timer", false),
-            Timer::VisibilityTimeout(_) => ("visibility timeout", true),
-            Timer::PublishLoad => ("metrics timer", false),
-            Timer::Scale => ("autoscaler timer", false),
-            Timer::Recovery(timer) => timer.describe(),
+        let name = match timer {
+            Timer::Work(_) => WORK_TIMER,
+            Timer::Reply(_) => "timeout",
+            Timer::Again(_) => "retry",
+            Timer::Beat => "health check",
+            Timer::Silence { .. } => "silence",
+            Timer::Renew => "renewal",
+            Timer::Order => "command",
+            Timer::Undo => "unconfirmed",
+            Timer::Tools => "tools",
+            Timer::Hands => "by hand",
+            Timer::Hedge(_) => "hedge timer",
+            Timer::Liveness => "liveness probe",
+            Timer::ProbeTimeout(_) => "probe timeout",
+            Timer::Launch => "launch timer",
+            Timer::Ready => "start-up timer",
+            Timer::Deliver(_) => "delivery timer",
+            Timer::VisibilityTimeout(_) => "visibility timeout",
+            Timer::PublishLoad => "metrics timer",
+            Timer::Scale => "autoscaler timer",
+            Timer::Recovery(timer) => timer.name(),
         };
-        TimerKind { name, awaits }
+        let is_timeout = match timer {
+            Timer::Reply(_)
+            | Timer::Silence { .. }
+            | Timer::ProbeTimeout(_)
+            | Timer::VisibilityTimeout(_) => true,
+            Timer::Recovery(timer) => timer.is_timeout(),
+            _ => false,
+        };
+        TimerKind { name, awaits: is_timeout }
     }
 
+    /// Returns whether a timer models the time spent processing a request.
     fn works(timer: &Timer) -> bool {
         matches!(timer, Timer::Work(_))
     }
 
+    /// Returns the instance whose message a timeout is waiting for.
     fn awaited(&self, state: &State, timer: &Timer) -> Option<Address> {
         match timer {
             Timer::Reply(attempt) => state.attempts.get(attempt)?.target,
-            Timer::Silence { copy, .. } => Some(*copy),
+            Timer::Silence { copy: instance, .. } => Some(*instance),
             _ => None,
         }
     }
 
+    /// Returns whether `node` depends on `target`, directly or transitively.
     fn needs(&self, node: Address, target: Address) -> bool {
         self.layout.reaches(node, target)
     }
 
+    /// Translates a message into the health message that a client understands, if there is one.
     fn aside(msg: &Message) -> Option<HealthMessage> {
         match msg {
             Message::Well => Some(HealthMessage::Pong(0)),
@@ -357,6 +386,7 @@ impl Protocol for Mesh {
         }
     }
 
+    /// Returns the false response that a Byzantine instance sends in place of `msg`.
     fn forge(
         &self,
         _: &State,
@@ -364,13 +394,14 @@ impl Protocol for Mesh {
         _: Address,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
-        let Message::Answer { call, with } = *msg else { return None };
-        let with = match signer.lie_kind() {
-            LieKind::Contrary if with.serves() => Answer::Failed,
+        let Message::Answer { call, with: status } = *msg else { return None };
+        let forged = match signer.lie_kind() {
+            // `Contrary` turns a success into an error, and an error into a success.
+            LieKind::Contrary if status.serves() => Answer::Failed,
             LieKind::Contrary => Answer::Whole,
             LieKind::Value => Answer::Old,
             LieKind::Denial => Answer::Busy,
         };
-        Some(Message::Answer { call, with })
+        Some(Message::Answer { call, with: forged })
     }
 }

@@ -2,6 +2,9 @@
 //!
 //! Files may use either name. Scenarios are serialised with the former names, because replays store
 //! a hash of that text. Everything shown to the user has the current names.
+//!
+//! For example, `replicas: 3` used to be `copies: 3`. This file also has the hints that an error
+//! message adds for a wrong field name or value.
 
 /// The renamed fields of service graph files, as (struct name in serde, current field name, former
 /// field name).
@@ -36,12 +39,13 @@ const RENAMED: [(&str, &str, &str); 25] = [
 /// Returns whether `field` is the former name of a renamed field. `owner` is the serde name of the
 /// struct that contains the field.
 pub(crate) fn is_former_name(owner: &str, field: &str) -> bool {
-    RENAMED.iter().any(|(of, _, former)| (*of, *former) == (owner, field))
+    RENAMED.iter().any(|&(struct_name, _, former)| struct_name == owner && former == field)
 }
 
-/// Lists the current names of the fields that were called `former`.
-pub(crate) fn current_names(former: &str) -> impl Iterator<Item = &'static str> {
-    RENAMED.iter().filter(move |renamed| renamed.2 == former).map(|renamed| renamed.1)
+/// Lists the current names of the fields that used to be called `field`. Different structs may have
+/// renamed it differently: `asks` became `mix` in a service, and `depends_on` in a health check.
+pub(crate) fn current_names(field: &str) -> impl Iterator<Item = &'static str> {
+    RENAMED.iter().filter(move |(_, _, former)| *former == field).map(|(_, current, _)| *current)
 }
 
 /// Maps a struct's name in serde, such as `Part`, to the name used in error messages, such as
@@ -59,8 +63,9 @@ pub(crate) fn display_name(owner: &str) -> &str {
 /// Returns a hint for an unknown field that is a setting's name in another product, such as
 /// `maxRetries`. The hint names the equivalent field here.
 pub(crate) fn foreign_field_hint(owner: &str, field: &str) -> Option<&'static str> {
-    let plain: String = field.chars().filter(char::is_ascii_alphanumeric).collect();
-    Some(match (owner, plain.to_ascii_lowercase().as_str()) {
+    // Ignore case and separators, so that `maxRetries` and `max_retries` both match.
+    let letters: String = field.chars().filter(char::is_ascii_alphanumeric).collect();
+    Some(match (owner, letters.to_ascii_lowercase().as_str()) {
         ("Part" | "Kind", "latency" | "responsetime" | "p50" | "p99") => {
             "write `service_time: \"20ms\"` or `service_time: (p50: \"20ms\", p99: \"80ms\")`"
         }

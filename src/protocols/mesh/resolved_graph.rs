@@ -2,6 +2,17 @@
 //!
 //! Services that generate requests are external and run as clients. The instances of all other
 //! services are nodes, numbered in file order.
+//!
+//! A service is identified by its index in `ServiceGraph::parts`, and a dependency by its index in
+//! the calling service's `needs` list.
+//!
+//! For example, `users` (a traffic source), `web` (two instances) and `db` become client 1, nodes 1
+//! and 2, and node 3.
+//!
+//! Field names say "part" for a service, "copy" for an instance, "need" for a dependency and "kind"
+//! for a request type.
+
+use std::iter;
 
 use super::config_value_types::{ServiceTime, Times};
 use super::spec::{KindSpec, MeshSpec, NeedSpec, PartSpec};
@@ -42,15 +53,16 @@ pub struct ResolvedService {
 impl ResolvedService {
     /// Returns whether this is an external traffic source.
     pub fn is_outside(&self) -> bool {
-        self.spec.calls.is_some()
+        self.spec.is_traffic_source()
     }
 
     /// Iterates over the addresses of the service's instances.
     pub fn copies(&self) -> impl Iterator<Item = Address> + use<> {
-        let outside = self.is_outside();
-        let count = if outside { 1 } else { self.spec.copies };
-        let name = if outside { Address::Client } else { Address::Node };
-        (self.first..self.first + count).map(name)
+        let is_client = self.is_outside();
+        // One client models all the users of a traffic source.
+        let count = if is_client { 1 } else { self.spec.copies };
+        let to_address = if is_client { Address::Client } else { Address::Node };
+        (self.first..self.first + count).map(to_address)
     }
 
     /// Returns the mean time that the service itself spends on a request of type `kind`.
@@ -63,10 +75,18 @@ impl ResolvedService {
         self.takes(Kind::default())
     }
 
+    /// Returns the distribution of the service time for requests of type `kind`. The type's own
+    /// settings override those of the service.
     pub(crate) fn service_time(&self, kind: Kind) -> ServiceTime {
-        let of_kind =
-            self.kind(kind).and_then(|it| it.service_time.or(it.takes.map(ServiceTime::Mean)));
-        of_kind.or(self.spec.service_time).unwrap_or(ServiceTime::Mean(self.spec.takes))
+        if let Some(overrides) = self.overrides_for(kind) {
+            if let Some(distribution) = overrides.service_time {
+                return distribution;
+            }
+            if let Some(mean) = overrides.takes {
+                return ServiceTime::Mean(mean);
+            }
+        }
+        self.spec.service_time.unwrap_or(ServiceTime::Mean(self.spec.takes))
     }
 
     /// Returns whether the service time alone exceeds `limit` in at least 1% of requests.
@@ -77,29 +97,36 @@ impl ResolvedService {
     /// Creates the client-side load balancer that a caller uses to choose among this service's
     /// instances.
     pub(crate) fn load_balancer(&self) -> LoadBalancer {
-        let balancer = LoadBalancer::new(self.first, self.spec.copies, self.spec.check.keep);
-        balancer.with_policy(self.spec.balancer, self.min_instances)
+        let panic_threshold = self.spec.check.keep;
+        LoadBalancer::new(self.first, self.spec.copies, panic_threshold)
+            .with_policy(self.spec.balancer, self.min_instances)
     }
 
-    /// Returns the number of calls that a request of `kind` makes to the dependency at index
-    /// `need`.
-    pub fn times(&self, need: usize, kind: Kind) -> Times {
-        let (name, how) = &self.spec.needs.0[need];
-        self.kind(kind).and_then(|kind| kind.times.get(name)).copied().unwrap_or(how.times)
+    /// Returns the number of calls that a request of type `kind` makes to a dependency.
+    pub fn times(&self, dependency: usize, kind: Kind) -> Times {
+        if let Some(overrides) = self.overrides_for(kind)
+            && let Some(times) = overrides.times.get(self.dependency_name(dependency))
+        {
+            return *times;
+        }
+        self.dependency_spec(dependency).times
     }
 
-    fn kind(&self, Kind(kind): Kind) -> Option<&KindSpec> {
-        self.kinds.get(usize::from(kind).checked_sub(1)?)?.as_ref()
+    /// Returns this service's overrides for a request type. The default type has none.
+    fn overrides_for(&self, Kind(number): Kind) -> Option<&KindSpec> {
+        // Named types are numbered from 1.
+        let index = usize::from(number).checked_sub(1)?;
+        self.kinds.get(index)?.as_ref()
     }
 
-    /// Returns the index of the dependency that is called if the one at index `need` fails.
-    pub(crate) fn fallback(&self, need: usize) -> Option<usize> {
-        self.spec.needs.place(self.need(need).fallback.as_ref()?)
+    /// Returns the dependency that is called if a call to `dependency` fails.
+    pub(crate) fn fallback(&self, dependency: usize) -> Option<usize> {
+        self.spec.fallback_of(dependency)
     }
 
-    /// Returns the configuration of the dependency at index `place`.
-    pub fn need(&self, place: usize) -> &NeedSpec {
-        &self.spec.needs.0[place].1
+    /// Returns the configuration of the dependency at this index.
+    pub fn need(&self, dependency: usize) -> &NeedSpec {
+        self.spec.needs.value_at(dependency)
     }
 }
 
@@ -138,153 +165,205 @@ impl Kind {
 impl ServiceGraph {
     /// Resolves a validated `spec`, assigning addresses to the instances of each service.
     pub fn new(spec: &MeshSpec) -> ServiceGraph {
-        let (mut nodes, mut clients) = (0, 0);
-        let mut parts: Vec<ResolvedService> = Vec::new();
-        let (mut service_of_node, mut service_of_client) = (Vec::new(), Vec::new());
         let kinds: Vec<String> = spec.kinds().into_iter().map(str::to_owned).collect();
-        for (place, (name, part)) in spec.parts.iter().enumerate() {
-            let outside = part.calls.is_some();
-            let first = if outside { clients + 1 } else { nodes + 1 };
-            if outside {
-                clients += 1;
-                service_of_client.push(place);
+        let mut services = Vec::new();
+        let mut service_of_node = Vec::new();
+        let mut service_of_client = Vec::new();
+        for (index, (_, service)) in spec.parts.iter().enumerate() {
+            if service.is_traffic_source() {
+                let client_number = service_of_client.len() as u16 + 1;
+                services.push(resolve_service(spec, index, client_number, &kinds));
+                service_of_client.push(index);
             } else {
-                nodes += part.max_instances();
-                service_of_node
-                    .extend(std::iter::repeat_n(place, usize::from(part.max_instances())));
+                let first_node_number = service_of_node.len() as u16 + 1;
+                services.push(resolve_service(spec, index, first_node_number, &kinds));
+                service_of_node.extend(iter::repeat_n(index, service.max_instances().into()));
             }
-            let needs = part.needs.iter().filter_map(|(name, _)| spec.parts.place(name)).collect();
-            let of_kind = kinds.iter().map(|kind| part.kinds.get(kind).cloned()).collect();
-            let call_order = if part.call_order.is_empty() {
-                (0..part.needs.0.len()).collect()
-            } else {
-                part.call_order.iter().filter_map(|name| part.needs.place(name)).collect()
-            };
-            parts.push(ResolvedService {
-                name: name.to_owned(),
-                spec: PartSpec { copies: part.max_instances(), ..part.clone() },
-                first,
-                needs,
-                callers: Vec::new(),
-                reaches: Vec::new(),
-                kinds: of_kind,
-                min_instances: part.copies,
-                call_order,
-                subscribers: Vec::new(),
-            });
         }
-        for place in 0..parts.len() {
-            parts[place].reaches = transitive_dependencies(&parts, place);
-            let callers = parts.iter().filter(|part| part.needs.contains(&place));
-            parts[place].callers = callers.flat_map(ResolvedService::copies).collect();
-            let subscribes = |it: &&ResolvedService| {
-                it.spec.updates.as_ref().is_some_and(|it| it.from == parts[place].name)
-            };
-            let running = |part: &ResolvedService| part.copies().take(part.min_instances.into());
-            parts[place].subscribers = parts.iter().filter(subscribes).flat_map(running).collect();
+
+        // These fields need the addresses and dependencies of all services.
+        for index in 0..services.len() {
+            services[index].reaches = transitive_dependencies(&services, index);
+            services[index].callers = callers(&services, index);
+            services[index].subscribers = subscribers(&services, &services[index].name);
         }
-        ServiceGraph { parts, kinds, service_of_node, service_of_client, refreshes_caches: true }
+        ServiceGraph {
+            parts: services,
+            kinds,
+            service_of_node,
+            service_of_client,
+            refreshes_caches: true,
+        }
     }
 
     pub(crate) fn has_cache(&self) -> bool {
-        self.parts.iter().any(|part| part.spec.keeps.is_some())
+        self.parts.iter().any(|service| service.spec.cache().is_some())
     }
 
     /// Returns the service that `node` is an instance of.
     pub fn of(&self, node: Address) -> Option<&ResolvedService> {
-        self.parts.get(*self.service_of_node.get(usize::from(node.node()?.checked_sub(1)?))?)
+        self.parts.get(self.index_of_node(node)?)
+    }
+
+    /// Returns the index of the service that `node` is an instance of, or `None` for a client.
+    fn index_of_node(&self, node: Address) -> Option<usize> {
+        let node_index = node.node()?.checked_sub(1)?;
+        self.service_of_node.get(usize::from(node_index)).copied()
     }
 
     /// Returns whether `node` takes messages from a queue.
     pub(crate) fn is_consumer(&self, node: Address) -> bool {
-        let mut queues = self.parts.iter().filter(|it| it.spec.message_queue.is_some());
-        self.index_of(node).is_some_and(|own| queues.any(|it| it.needs.contains(&own)))
+        let Some(index) = self.index_of(node) else { return false };
+        let mut queues = self.parts.iter().filter(|service| service.spec.message_queue.is_some());
+        queues.any(|queue| queue.needs.contains(&index))
     }
 
-    /// Returns the most calls to the service `target` that a request of `kind` to the service `from` waits
-    /// for on average: caches miss, and fallbacks are used. No request waits for what is beyond a queue.
-    pub(crate) fn calls(&self, from: usize, kind: Kind, target: usize) -> f64 {
-        let mut calls = vec![0.0; self.parts.len()];
-        calls[target] = 1.0;
-        let callers = self.parts.iter().enumerate().filter(|(index, it)| {
-            *index != target && it.reaches[target] && it.spec.message_queue.is_none()
-        });
-        for _ in callers.clone() {
-            for (index, part) in callers.clone() {
-                let through = |need: &usize| {
-                    let fallback = part.fallback(*need);
-                    part.times(*need, kind).mean()
-                        * (calls[part.needs[*need]]
-                            + fallback.map_or(0.0, |it| calls[part.needs[it]]))
-                };
-                calls[index] = part.call_order.iter().map(through).sum();
+    /// Returns the mean number of calls to the service `target` that one request of type `kind` to
+    /// the service `from` waits for.
+    ///
+    /// This is the worst case, in which every cache misses and every fallback is used. Calls behind
+    /// a message queue do not count, because no request waits for them.
+    pub(crate) fn mean_calls_to(&self, from: usize, kind: Kind, target: usize) -> f64 {
+        let mut callers = Vec::new();
+        for (index, service) in self.parts.iter().enumerate() {
+            if index != target && service.reaches[target] && service.spec.message_queue.is_none() {
+                callers.push(index);
             }
         }
-        calls[from]
+
+        // Each pass carries the counts at least one hop further from the target, so one pass per
+        // caller covers the longest chain of calls.
+        let mut calls_to_target = vec![0.0; self.parts.len()];
+        calls_to_target[target] = 1.0;
+        for _ in 0..callers.len() {
+            for &caller in &callers {
+                calls_to_target[caller] =
+                    calls_via_dependencies(&self.parts[caller], kind, &calls_to_target);
+            }
+        }
+        calls_to_target[from]
     }
 
     /// Iterates over the instances of the service called `name`.
     pub(crate) fn instances(&self, name: &str) -> impl Iterator<Item = Address> + use<> {
-        self.parts
-            .iter()
-            .find(|part| part.name == name)
-            .map(ResolvedService::copies)
-            .into_iter()
-            .flatten()
+        let service = self.parts.iter().find(|service| service.name == name);
+        service.map(ResolvedService::instances).into_iter().flatten()
     }
 
     /// Returns the index in `parts` of the service or traffic source that an address belongs to.
-    pub(crate) fn index_of(&self, who: Address) -> Option<usize> {
-        match who {
-            Address::Node(_) => self.service_of_node.get(who.index()).copied(),
-            Address::Client(_) => self.service_of_client.get(who.index()).copied(),
+    pub(crate) fn index_of(&self, address: Address) -> Option<usize> {
+        match address {
+            Address::Node(_) => self.service_of_node.get(address.index()).copied(),
+            Address::Client(_) => self.service_of_client.get(address.index()).copied(),
             Address::Monitor(_) => None,
         }
     }
 
     /// Returns the service that `caller` belongs to, and the index of `callee`'s service in its
     /// dependency list.
-    pub(crate) fn dependency(
+    pub(crate) fn caller_and_dependency(
         &self,
         caller: Address,
         callee: Address,
     ) -> Option<(&ResolvedService, usize)> {
-        let (from, to) = (&self.parts[self.index_of(caller)?], self.index_of(callee)?);
-        Some((from, from.needs.iter().position(|need| *need == to)?))
+        let service = &self.parts[self.index_of(caller)?];
+        let callee_index = self.index_of(callee)?;
+        let dependency = service.needs.iter().position(|&index| index == callee_index)?;
+        Some((service, dependency))
     }
 
-    /// Returns whether the service of `who` depends, directly or transitively, on the service of
+    /// Returns whether the service of `node` depends, directly or transitively, on the service of
     /// `target`.
-    pub fn reaches(&self, who: Address, target: Address) -> bool {
-        let place =
-            |node: Address| Some(*self.service_of_node.get(node.node()?.checked_sub(1)? as usize)?);
-        let (Some(who), Some(target)) = (place(who), place(target)) else { return false };
-        self.parts[who].reaches[target]
+    pub fn reaches(&self, node: Address, target: Address) -> bool {
+        let Some(from) = self.index_of_node(node) else { return false };
+        let Some(to) = self.index_of_node(target) else { return false };
+        self.parts[from].reaches[to]
     }
 
     /// Iterates over all instances with their display names: `web.2` for the second instance, or
     /// `db` for an only instance.
     pub fn members(&self) -> impl Iterator<Item = (Address, String)> {
-        self.parts.iter().flat_map(|part| {
-            let alone = part.copies().count() == 1;
-            part.copies().zip(1..).map(move |(who, copy)| {
-                let name = if alone { part.name.clone() } else { format!("{}.{copy}", part.name) };
-                (who, name)
-            })
-        })
+        self.parts.iter().flat_map(named_instances)
     }
 }
 
-/// Computes the transitive dependencies of the service at index `from`.
-fn transitive_dependencies(parts: &[ResolvedService], from: usize) -> Vec<bool> {
-    let mut reached = vec![false; parts.len()];
-    let mut next = vec![from];
-    while let Some(part) = next.pop() {
-        for &place in &parts[part].needs {
-            if !std::mem::replace(&mut reached[place], true) {
-                next.push(place);
+/// Resolves the service at `index`, except for the fields that depend on other resolved services.
+/// `first` is the node or client number of its first instance.
+fn resolve_service(
+    graph: &MeshSpec,
+    index: usize,
+    first: u16,
+    kinds: &[String],
+) -> ResolvedService {
+    let spec = graph.parts.value_at(index);
+    let dependencies = &spec.needs;
+    let call_order = if spec.call_order.is_empty() {
+        (0..dependencies.len()).collect()
+    } else {
+        spec.call_order.iter().filter_map(|name| dependencies.index_of(name)).collect()
+    };
+    ResolvedService {
+        name: graph.parts.name_at(index).to_owned(),
+        spec: PartSpec { copies: spec.max_instances(), ..spec.clone() },
+        first,
+        needs: dependencies.iter().filter_map(|(name, _)| graph.parts.index_of(name)).collect(),
+        callers: Vec::new(),
+        reaches: Vec::new(),
+        kinds: kinds.iter().map(|kind| spec.kinds.get(kind).cloned()).collect(),
+        min_instances: spec.copies,
+        call_order,
+        subscribers: Vec::new(),
+    }
+}
+
+/// Returns, for each service, whether the one at index `from` depends on it, directly or
+/// transitively.
+fn transitive_dependencies(services: &[ResolvedService], from: usize) -> Vec<bool> {
+    let mut is_reached = vec![false; services.len()];
+    let mut to_visit = vec![from];
+    while let Some(caller) = to_visit.pop() {
+        for &callee in &services[caller].needs {
+            if !is_reached[callee] {
+                is_reached[callee] = true;
+                to_visit.push(callee);
             }
         }
     }
-    reached
+    is_reached
+}
+
+/// Lists the instances of all services that depend directly on the one at index `callee`.
+fn callers(services: &[ResolvedService], callee: usize) -> Vec<Address> {
+    let callers = services.iter().filter(|service| service.needs.contains(&callee));
+    callers.flat_map(ResolvedService::instances).collect()
+}
+
+/// Lists the instances that run from the start and download updates from `publisher`.
+fn subscribers(services: &[ResolvedService], publisher: &str) -> Vec<Address> {
+    let mut subscribers = Vec::new();
+    for service in services {
+        if service.spec.updates.as_ref().is_some_and(|updates| updates.from == publisher) {
+            subscribers.extend(service.instances().take(service.min_instances.into()));
+        }
+    }
+    subscribers
+}
+
+/// Returns the mean number of calls to some target that a request to `service` causes.
+/// `calls_to_target` holds the same number for each service that it may call.
+fn calls_via_dependencies(service: &ResolvedService, kind: Kind, calls_to_target: &[f64]) -> f64 {
+    let calls_via = |dependency: usize| calls_to_target[service.needs[dependency]];
+    let calls_of_steps = service.call_order.iter().map(|&dependency| {
+        let via_fallback = service.fallback(dependency).map_or(0.0, calls_via);
+        service.times(dependency, kind).mean() * (calls_via(dependency) + via_fallback)
+    });
+    calls_of_steps.sum()
+}
+
+fn named_instances(service: &ResolvedService) -> impl Iterator<Item = (Address, String)> {
+    let is_single = service.instances().count() == 1;
+    let name = &service.name;
+    service.instances().zip(1..).map(move |(address, number)| {
+        (address, if is_single { name.clone() } else { format!("{name}.{number}") })
+    })
 }

@@ -6,6 +6,9 @@
 //! Replays store a hash of the serialised scenario, so that text must not change between releases.
 //! A renamed field is therefore still written under its original name (see `renamed_fields`). A
 //! field added in a later release is omitted while it has its default value.
+//!
+//! The Rust names are the original ones too: a `PartSpec` is a service, a `NeedSpec` a dependency
+//! and a `KeepsSpec` a cache. Each `serde` attribute shows the name that files use now.
 
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -34,16 +37,18 @@ fn deserialize_services<'de, D: Deserializer<'de>>(
 ) -> Result<Named<PartSpec>, D::Error> {
     let mut services = Named::<PartSpec>::deserialize(deserializer)?;
     for (_, service) in &mut services.0 {
-        service.takes = take_mean(&mut service.service_time).unwrap_or(service.takes);
+        if let Some(ServiceTime::Mean(mean)) = service.service_time {
+            service.takes = mean;
+            service.service_time = None;
+        }
         for (_, kind) in &mut service.kinds.0 {
-            kind.takes = take_mean(&mut kind.service_time).or(kind.takes);
+            if let Some(ServiceTime::Mean(mean)) = kind.service_time {
+                kind.takes = Some(mean);
+                kind.service_time = None;
+            }
         }
     }
     Ok(services)
-}
-
-fn take_mean(time: &mut Option<ServiceTime>) -> Option<Span> {
-    time.take_if(|time| matches!(time, ServiceTime::Mean(_))).map(ServiceTime::mean)
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -189,23 +194,7 @@ impl MeshSpec {
     /// Returns whether the graph has a feedback loop by which an overload can add load or remove
     /// capacity. Without one, it is a network of plain queues.
     pub(crate) fn can_sustain_overload(&self) -> bool {
-        let adds_load = |need: &NeedSpec| {
-            need.tries > 1
-                || need.hedge.is_some()
-                || need.fallback.is_some()
-                || need.max_depth.is_some()
-                || need.hold_connection
-        };
-        self.parts.iter().any(|(_, part)| {
-            part.needs.iter().any(|(_, need)| adds_load(need))
-                || part.keeps.is_some()
-                || part.message_queue.is_some()
-                || part.lease.is_some()
-                || part.liveness.is_some()
-                || part.max_connections.is_some()
-                || part.check.uses_worker
-                || !part.check.asks.is_empty()
-        })
+        self.parts.iter().any(|(_, service)| service.has_feedback_loop())
     }
 }
 
@@ -213,6 +202,24 @@ impl PartSpec {
     /// Returns the largest number of instances that the service can have.
     pub(crate) fn max_instances(&self) -> u16 {
         self.autoscale.as_ref().map_or(self.copies, |scale| scale.max_replicas.max(self.copies))
+    }
+
+    /// Returns the index of the dependency that is called if the one at index `dependency` fails.
+    pub(super) fn fallback_of(&self, dependency: usize) -> Option<usize> {
+        let name = self.needs.value_at(dependency).fallback.as_ref()?;
+        self.needs.index_of(name)
+    }
+
+    /// Returns whether an overload can make this service add load or lose capacity.
+    fn has_feedback_loop(&self) -> bool {
+        self.needs.iter().any(|(_, dependency)| dependency.can_add_load())
+            || self.cache().is_some()
+            || self.message_queue.is_some()
+            || self.lease.is_some()
+            || self.liveness.is_some()
+            || self.max_connections.is_some()
+            || self.check.uses_worker
+            || !self.check.asks.is_empty()
     }
 }
 
@@ -328,11 +335,11 @@ impl Default for NeedSpec {
 impl NeedSpec {
     /// Builds the retry policy.
     pub fn retry(&self) -> Retry {
-        let (base, attempts) = (self.wait, self.tries);
+        let attempts = self.tries;
         let spec = if self.backoff {
-            RetrySpec::Exponential { base, attempts, jitter: Jitter::Full }
+            RetrySpec::Exponential { base: self.wait, attempts, jitter: Jitter::Full }
         } else {
-            RetrySpec::Fixed { wait: base, attempts }
+            RetrySpec::Fixed { wait: self.wait, attempts }
         };
         let limits = RetryLimits {
             retry_on: self.retry_on.clone(),
@@ -345,6 +352,16 @@ impl NeedSpec {
     /// Builds the circuit breaker.
     pub fn breaker(&self) -> Breaker {
         Breaker::new(self.breaker.unwrap_or_default(), self.breaker.is_some())
+    }
+
+    /// Returns whether slow or failed calls can put more load on the system, through extra calls or
+    /// connections that stay in use.
+    fn can_add_load(&self) -> bool {
+        self.tries > 1
+            || self.hedge.is_some()
+            || self.fallback.is_some()
+            || self.max_depth.is_some()
+            || self.hold_connection
     }
 }
 
@@ -369,9 +386,8 @@ pub struct KeepsSpec {
 
 impl Default for KeepsSpec {
     fn default() -> KeepsSpec {
-        let hits = Rate::ppm(950_000);
         KeepsSpec {
-            hits,
+            hits: Rate::ppm(950_000),
             keys: 1_000,
             fresh: Span::secs(3_600),
             stale: Stale::Refuse,
@@ -531,7 +547,12 @@ pub struct RepairsSpec {
 
 impl Default for RepairsSpec {
     fn default() -> RepairsSpec {
-        let (after, by_hand) = (Span::secs(600), SpanRange::millis(7_200_000, 7_200_000));
-        RepairsSpec { watches: None, after, by_hand, out_of_band: None, actions: Vec::new() }
+        RepairsSpec {
+            watches: None,
+            after: Span::secs(600),
+            by_hand: SpanRange::millis(7_200_000, 7_200_000),
+            out_of_band: None,
+            actions: Vec::new(),
+        }
     }
 }

@@ -1,4 +1,6 @@
 //! Ballots (proposal numbers), which are totally ordered and each owned by one proposer (§2.2).
+//!
+//! Section numbers refer to Lamport's "Paxos Made Simple".
 
 /// The highest valid ballot, far beyond what any run reaches. Higher ones are forged or corrupted
 /// and are ignored, since one such message could otherwise exhaust the ballot space.
@@ -26,12 +28,23 @@ impl Ballot {
     /// Returns the lowest ballot of `node` that exceeds this one, or `None` if ballots are
     /// exhausted.
     pub const fn next(self, node: u16, nodes: u16) -> Option<Ballot> {
-        let (node, nodes) = (node as u64, nodes as u64);
+        let node = node as u64;
+        let nodes = nodes as u64;
         if self.0 >= BALLOT_MAX - nodes {
             return None;
         }
-        let rounds = if self.0 < node { 0 } else { (self.0 - node) / nodes + 1 };
-        Some(Ballot(node + rounds * nodes))
+        // Skip those of the node's ballots that are not above this one. For example, node 2 of 3
+        // owns 2, 5, 8 and so on, so after ballot 6 it skips two and uses 8.
+        let skipped = if self.0 < node { 0 } else { (self.0 - node) / nodes + 1 };
+        Some(Ballot(node + skipped * nodes))
+    }
+
+    /// Formats the ballot with its owner: `7 (n1)`.
+    pub(super) fn describe(self, nodes: u16) -> String {
+        match self.owner(nodes) {
+            Some(owner) => format!("{} (n{owner})", self.0),
+            None => "none".to_owned(),
+        }
     }
 }
 

@@ -29,13 +29,13 @@ impl Quorums {
     ///
     /// # Errors
     /// Fails if a quorum is empty or larger than the cluster, or if the quorums need not intersect
-    /// and `disjoint` is `false`.
-    pub fn check(self, nodes: u16, disjoint: bool) -> Result<(), InvalidSetting> {
-        let most = u64::from(nodes);
-        check_range("prepare_quorum", u64::from(self.prepare), 1..=most)?;
-        check_range("accept_quorum", u64::from(self.accept), 1..=most)?;
+    /// and `allows_disjoint` is `false`.
+    pub fn check(self, nodes: u16, allows_disjoint: bool) -> Result<(), InvalidSetting> {
+        let cluster_size = u64::from(nodes);
+        check_range("prepare_quorum", u64::from(self.prepare), 1..=cluster_size)?;
+        check_range("accept_quorum", u64::from(self.accept), 1..=cluster_size)?;
         let together = u64::from(self.prepare) + u64::from(self.accept);
-        if together > most || disjoint {
+        if together > cluster_size || allows_disjoint {
             return Ok(());
         }
         let message = format!(

@@ -4,31 +4,36 @@
 //! assign one sequence number to two requests, vote for anything and deny its earlier votes. It
 //! cannot forge a request, certificate or state that correct replicas would accept. The forgeries
 //! here exercise those checks.
+//!
+//! The simulator passes a Byzantine node's outgoing messages through this file.
+//! `signer.sign(author, value)` returns `None` unless `author` is that node or colludes with it.
+//!
+//! An `Order` is a pre-prepare with its request, and `Order::said` is the signed part. A
+//! `Statement` is the content of a pre-prepare, prepare or commit. The *null request* is a no-op.
 
 use std::sync::Arc;
 
 use super::Pbft;
 use super::certificates::{Decision, NewView, Opening, Prepared, ViewChange};
 use super::message::{
-    CHECKPOINT, COMMIT, DECISION, Digest, Message, NEW_VIEW, Order, PRE_PREPARE, PREPARE, Phase,
-    REQUEST, Request, STATE, Snapshot, Statement, VIEW_CHANGE,
+    CheckpointStatement, Digest, Message, Order, Phase, Request, Snapshot, Statement, Status,
 };
 use super::state::State;
 use crate::sim::rng::mix;
-use crate::sim::{ByzantineSigner, Flip, LieKind, Op, Signed};
+use crate::sim::{Address, ByzantineSigner, Flip, LieKind, Op, Signed};
 
 impl Pbft {
     /// Returns the message that a Byzantine replica sends instead of `msg`, or `None` if its kind
     /// of forgery does not apply to this message type.
     pub(super) fn forge_message(
         &self,
-        s: &State,
+        state: &State,
         msg: &Message,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         match signer.lie_kind() {
-            LieKind::Contrary => self.forge_conflicting(s, msg, signer),
-            LieKind::Value => self.forge_value(s, msg, signer),
+            LieKind::Contrary => self.forge_conflicting(state, msg, signer),
+            LieKind::Value => self.forge_value(state, msg, signer),
             LieKind::Denial => Pbft::forge_denial(msg, signer),
         }
     }
@@ -38,86 +43,78 @@ impl Pbft {
     /// same lie without coordinating. A checkpoint message gets a false digest.
     fn forge_conflicting(
         &self,
-        s: &State,
+        state: &State,
         msg: &Message,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         match msg {
             Message::PrePrepare(order) => {
-                let signed = order.said.value();
-                let request = self.other_request(s, signed)?;
-                let digest = Digest::of(Some(&request));
-                let signed = signer.sign(order.said.signer(), Statement { digest, ..*signed })?;
-                Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
+                let request = self.substitute_request(state, order.statement())?;
+                forge_pre_prepare(order, request, signer)
             }
             Message::Vote(vote) => {
-                let other = self.other_request(s, vote.value()).map(|r| Digest::of(Some(&r)));
-                let digest = other.unwrap_or(Digest(mix(vote.value().digest.0).max(1)));
-                let signed = Statement { digest, ..*vote.value() };
-                signer.sign(vote.signer(), signed).map(Message::Vote)
-            }
-            Message::Checkpoint(mark) => {
-                let mut value = *mark.value();
-                value.digest = mix(value.digest);
-                signer.sign(mark.signer(), value).map(Message::Checkpoint)
-            }
-            Message::NewView(new) => {
-                let NewView { view, changes, orders } = new.value();
-                let nothing = |order: &Signed<Statement>| {
-                    let signed = Statement { digest: Digest::NULL, ..*order.value() };
-                    signer.sign(new.signer(), signed)
+                let statement = *vote.value();
+                let digest = match self.substitute_request(state, &statement) {
+                    Some(request) => Digest::of(Some(&request)),
+                    // Make up a digest. It must not be 0, which is the null request.
+                    None => Digest(mix(statement.digest.0).max(1)),
                 };
-                let orders = orders.iter().map(nothing).collect::<Option<_>>()?;
-                let new_view = NewView { view: *view, changes: changes.clone(), orders };
-                signer.sign(new.signer(), new_view).map(|new| Message::NewView(Arc::new(new)))
+                signer.sign(vote.signer(), Statement { digest, ..statement }).map(Message::Vote)
+            }
+            Message::Checkpoint(checkpoint) => {
+                let CheckpointStatement { seq, digest } = *checkpoint.value();
+                let forged = CheckpointStatement { seq, digest: mix(digest) };
+                signer.sign(checkpoint.signer(), forged).map(Message::Checkpoint)
+            }
+            Message::NewView(new_view) => {
+                let NewView { changes, orders, .. } = new_view.value();
+                let pre_prepares = orders.iter().map(|order| *order.value()).collect();
+                forge_null_new_view(new_view, changes.clone(), pre_prepares, signer)
             }
             _ => None,
         }
     }
 
-    /// Returns the request that an equivocating replica substitutes for the one named in `signed`.
+    /// Returns the request that an equivocating replica substitutes for the one in `statement`.
     /// The substitute is the request at the previous sequence number in the same view. Returns
     /// `None` if that request is unknown or equals the real one.
-    fn other_request(&self, s: &State, signed: &Statement) -> Option<Request> {
-        let slot = s.slots.get(&signed.seq.checked_sub(1)?)?;
-        let digest = slot.order(self.primary(signed.view), signed.view)?;
-        slot.request(digest).flatten().filter(|_| digest != signed.digest)
+    fn substitute_request(&self, state: &State, statement: &Statement) -> Option<Request> {
+        let previous_slot = state.slots.get(&statement.seq.checked_sub(1)?)?;
+        let digest = previous_slot.order(self.primary(statement.view), statement.view)?;
+        if digest == statement.digest {
+            return None;
+        }
+        previous_slot.request(digest).flatten()
     }
 
     /// Forges a message with made-up content: a request that no client sent, a state that no
     /// replica has, or a certificate for a request that was never prepared. Votes and checkpoint
     /// messages carry only digests, so they are not forged here.
-    fn forge_value(&self, s: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
+    fn forge_value(
+        &self,
+        state: &State,
+        msg: &Message,
+        signer: &ByzantineSigner,
+    ) -> Option<Message> {
         match msg {
             Message::Request(request) => forge_request(request, signer).map(Message::Request),
             Message::PrePrepare(order) => {
                 let request = forge_request(order.request.as_ref()?, signer)?;
-                let digest = Digest::of(Some(&request));
-                let signed = Statement { digest, ..*order.said.value() };
-                let signed = signer.sign(order.said.signer(), signed)?;
-                Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
+                forge_pre_prepare(order, request, signer)
             }
             Message::ViewChange(change) => {
-                let ViewChange { view, stable, .. } = change.value();
-                let prepared = self.forge_certificate(s, change.value(), signer);
-                let prepared = prepared.map(Arc::new).into_iter().collect();
-                let signed = ViewChange { view: *view, stable: stable.clone(), prepared };
-                signer
-                    .sign(change.signer(), signed)
-                    .map(|change| Message::ViewChange(Arc::new(change)))
+                let prepared = match self.forge_certificate(state, change.value(), signer) {
+                    Some(certificate) => vec![Arc::new(certificate)],
+                    None => Vec::new(),
+                };
+                forge_view_change(change, prepared, signer).map(Message::ViewChange)
             }
             Message::Decision(decision) => {
-                let request = Some(forge_request(decision.request.as_ref()?, signer)?);
-                let decision = Decision { request, ..(**decision).clone() };
-                Some(Message::Decision(Arc::new(decision)))
+                let request = forge_request(decision.request.as_ref()?, signer)?;
+                let forged = Decision { request: Some(request), ..Decision::clone(decision) };
+                Some(Message::Decision(Arc::new(forged)))
             }
-            Message::State(snapshot) => {
-                let mut store = snapshot.store.clone()?;
-                let proof = snapshot.proof.clone();
-                store
-                    .flip(1)
-                    .then(|| Message::State(Arc::new(Snapshot { proof, store: Some(store) })))
-            }
+            Message::State(snapshot) => corrupt_snapshot(snapshot, 1).map(Message::State),
             _ => None,
         }
     }
@@ -127,23 +124,28 @@ impl Pbft {
     /// it.
     fn forge_certificate(
         &self,
-        s: &State,
+        state: &State,
         change: &ViewChange,
         signer: &ByzantineSigner,
     ) -> Option<Prepared> {
-        let (seq, view) = (change.stable.mark.seq + 1, change.view.checked_sub(1)?);
-        let requests = s.slots.iter().filter(|(number, _)| **number != seq);
-        let request = requests.flat_map(|(_, slot)| slot.requests.values()).next().copied()?;
+        // Claim that the request was prepared in the view just before the requested one.
+        let seq = change.stable.mark.seq + 1;
+        let view = change.view.checked_sub(1)?;
+        let mut other_slots = state.slots.iter().filter(|(slot_seq, _)| **slot_seq != seq);
+        let request = *other_slots.find_map(|(_, slot)| slot.requests.values().next())?;
         let digest = Digest::of(Some(&request));
-        let signed = |phase| Statement { phase, view, seq, digest };
-        let nodes = (1..=self.nodes).map(crate::sim::Address::Node);
-        let primary = crate::sim::Address::Node(self.primary(view));
-        let signs = |by| signer.sign(by, signed(Phase::Prepare));
-        let prepares = nodes.filter(|node| *node != primary).filter_map(signs).collect();
-        let order = signer
-            .sign(primary, signed(Phase::PrePrepare))
-            .or_else(|| signer.sign(signer.me(), signed(Phase::PrePrepare)))?;
-        Some(Prepared { order: Order { said: order, request: Some(request) }, prepares })
+
+        let primary = Address::Node(self.primary(view));
+        let pre_prepare = Statement { phase: Phase::PrePrepare, view, seq, digest };
+        // Sign as that view's primary if it colludes. Otherwise the signer is wrong, and correct
+        // replicas reject the certificate.
+        let author = if signer.controls(primary) { primary } else { signer.me() };
+        let order = Order { said: signer.sign(author, pre_prepare)?, request: Some(request) };
+
+        let prepare = Statement { phase: Phase::Prepare, ..pre_prepare };
+        let backups = (1..=self.nodes).map(Address::Node).filter(|node| *node != primary);
+        let prepares = backups.filter_map(|backup| signer.sign(backup, prepare)).collect();
+        Some(Prepared { order, prepares })
     }
 
     /// Forges a message that misreports protocol progress. A view-change or new-view message omits
@@ -152,45 +154,15 @@ impl Pbft {
     fn forge_denial(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
         match msg {
             Message::ViewChange(change) => {
-                let ViewChange { view, stable, .. } = change.value();
-                let (stable, prepared) = (stable.clone(), Vec::new());
-                let signed = ViewChange { view: *view, stable, prepared };
-                signer
-                    .sign(change.signer(), signed)
-                    .map(|change| Message::ViewChange(Arc::new(change)))
+                forge_view_change(change, Vec::new(), signer).map(Message::ViewChange)
             }
-            Message::NewView(new) => {
-                // Hide prepared requests from the new view. Remove the prepared certificates from
-                // colluding replicas' view-change messages, and pre-prepare only no-ops. A correct
-                // replica's message cannot be altered, so if one lists a prepared request, the
-                // backups detect the forgery.
-                let NewView { view, changes, .. } = new.value();
-                let bare = |change: &Signed<ViewChange>| {
-                    let ViewChange { view, stable, .. } = change.value();
-                    ViewChange { view: *view, stable: stable.clone(), prepared: Vec::new() }
-                };
-                let deny = |change: &Arc<Signed<ViewChange>>| {
-                    let denied = signer.sign(change.signer(), bare(change));
-                    denied.map_or_else(|| change.clone(), Arc::new)
-                };
-                let changes: Vec<_> = changes.iter().map(deny).collect();
-                let opening = Opening::of(&changes);
-                let signed = |mut signed: Statement| {
-                    signed.digest = Digest::NULL;
-                    signer.sign(new.signer(), signed)
-                };
-                let orders = opening.statements(*view).map(signed).collect::<Option<_>>()?;
-                let new_view = NewView { view: *view, changes, orders };
-                signer.sign(new.signer(), new_view).map(|new| Message::NewView(Arc::new(new)))
-            }
+            Message::NewView(new_view) => hide_prepared_requests(new_view, signer),
             Message::Vote(vote) if vote.value().phase == Phase::Prepare => {
-                let signed = Statement { phase: Phase::Commit, ..*vote.value() };
-                signer.sign(vote.signer(), signed).map(Message::Vote)
+                let commit = Statement { phase: Phase::Commit, ..*vote.value() };
+                signer.sign(vote.signer(), commit).map(Message::Vote)
             }
             Message::Status(status) => {
-                let mut status = *status;
-                (status.stable, status.executed) = (0, 0);
-                Some(Message::Status(status))
+                Some(Message::Status(Status { stable: 0, executed: 0, ..*status }))
             }
             _ => None,
         }
@@ -201,6 +173,7 @@ impl Pbft {
 /// it signs the copy itself.
 fn forge_request(request: &Request, signer: &ByzantineSigner) -> Option<Request> {
     let (call, op) = *request.value();
+    // Flip the lowest bit of the key or value, so that the operation differs from the client's.
     let op = match op {
         Op::Read { key } => Op::Read { key: key ^ 1 },
         Op::Write { key, value } => Op::Write { key, value: value ^ 1 },
@@ -208,38 +181,94 @@ fn forge_request(request: &Request, signer: &ByzantineSigner) -> Option<Request>
     signer.sign(signer.me(), (call, op))
 }
 
-/// Flips a bit in a stored value or a message. Most messages are signed, so a flip invalidates the
-/// signature and the message becomes `Garbled`.
-pub(super) fn flip_bit(what: Flip<'_, Pbft>, bit: u64) -> bool {
-    match what {
+/// Returns a copy of a pre-prepare that assigns its sequence number to `request` instead.
+fn forge_pre_prepare(
+    original: &Order,
+    request: Request,
+    signer: &ByzantineSigner,
+) -> Option<Message> {
+    let statement = Statement { digest: Digest::of(Some(&request)), ..*original.statement() };
+    let signed = signer.sign(original.said.signer(), statement)?;
+    Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
+}
+
+/// Returns a copy of a view-change message that lists the certificates `prepared` instead, or
+/// `None` if a correct replica signed it.
+fn forge_view_change(
+    original: &Signed<ViewChange>,
+    prepared: Vec<Arc<Prepared>>,
+    signer: &ByzantineSigner,
+) -> Option<Arc<Signed<ViewChange>>> {
+    let ViewChange { view, stable, .. } = original.value();
+    let forged = ViewChange { view: *view, stable: stable.clone(), prepared };
+    signer.sign(original.signer(), forged).map(Arc::new)
+}
+
+/// Hides prepared requests from a new view. Removes the prepared certificates from colluding
+/// replicas' view-change messages, and pre-prepares only no-ops. A correct replica's message cannot
+/// be altered, so if one lists a prepared request, the backups detect the forgery.
+fn hide_prepared_requests(original: &Signed<NewView>, signer: &ByzantineSigner) -> Option<Message> {
+    let mut changes = Vec::new();
+    for change in &original.value().changes {
+        let forged = forge_view_change(change, Vec::new(), signer);
+        changes.push(forged.unwrap_or_else(|| change.clone()));
+    }
+    let pre_prepares = Opening::of(&changes).statements(original.value().view).collect();
+    forge_null_new_view(original, changes, pre_prepares, signer)
+}
+
+/// Returns a copy of a new-view message with the given `changes` and `pre_prepares`, in which every
+/// pre-prepare is altered to name the null request.
+fn forge_null_new_view(
+    original: &Signed<NewView>,
+    changes: Vec<Arc<Signed<ViewChange>>>,
+    pre_prepares: Vec<Statement>,
+    signer: &ByzantineSigner,
+) -> Option<Message> {
+    let primary = original.signer();
+    let mut orders = Vec::new();
+    for pre_prepare in pre_prepares {
+        orders.push(signer.sign(primary, Statement { digest: Digest::NULL, ..pre_prepare })?);
+    }
+    let forged = signer.sign(primary, NewView { view: original.value().view, changes, orders })?;
+    Some(Message::NewView(Arc::new(forged)))
+}
+
+/// Flips a bit in a stored value or a message. Returns whether anything changed.
+pub(super) fn flip_bit(target: Flip<'_, Pbft>, bit: u64) -> bool {
+    match target {
         Flip::State(state) => state.store.flip(bit),
         Flip::Stable(stable) => stable.checkpoint.store.flip(bit),
-        Flip::Msg(msg) => {
-            let kind = match msg {
-                Message::Status(status) => {
-                    status.executed ^= 1 << (bit % u64::from(u16::BITS));
-                    return true;
-                }
-                Message::Garbled(_) => return false,
-                Message::State(snapshot) => {
-                    let mut changed = (**snapshot).clone();
-                    if changed.store.as_mut().is_some_and(|store| store.flip(bit)) {
-                        *snapshot = Arc::new(changed);
-                        return true;
-                    }
-                    &STATE
-                }
-                Message::Request(_) => &REQUEST,
-                Message::PrePrepare(_) => &PRE_PREPARE,
-                Message::Vote(vote) if vote.value().phase == Phase::Commit => &COMMIT,
-                Message::Vote(_) => &PREPARE,
-                Message::Checkpoint(_) => &CHECKPOINT,
-                Message::ViewChange(_) => &VIEW_CHANGE,
-                Message::NewView(_) => &NEW_VIEW,
-                Message::Decision(_) => &DECISION,
-            };
-            *msg = Message::Garbled(kind);
-            true
-        }
+        Flip::Msg(msg) => flip_message_bit(msg, bit),
     }
+}
+
+/// Most messages are signed, so a flip invalidates the signature and the message becomes `Garbled`.
+/// A status and the store in a snapshot are not signed, so they arrive altered.
+fn flip_message_bit(msg: &mut Message, bit: u64) -> bool {
+    match msg {
+        Message::Garbled(_) => return false,
+        Message::Status(status) => {
+            // Flip one of the lowest 16 bits.
+            status.executed ^= 1 << (bit % u64::from(u16::BITS));
+            return true;
+        }
+        Message::State(snapshot) => {
+            if let Some(corrupted) = corrupt_snapshot(snapshot, bit) {
+                *snapshot = corrupted;
+                return true;
+            }
+        }
+        _ => {}
+    }
+    *msg = Message::Garbled(msg.detail().kind);
+    true
+}
+
+/// Returns a copy of a snapshot with one bit of its store flipped, or `None` if it has no value to
+/// corrupt.
+fn corrupt_snapshot(snapshot: &Snapshot, bit: u64) -> Option<Arc<Snapshot>> {
+    let mut store = snapshot.store.clone()?;
+    let is_flipped = store.flip(bit);
+    is_flipped.then(|| Arc::new(Snapshot { proof: snapshot.proof.clone(), store: Some(store) }))
 }

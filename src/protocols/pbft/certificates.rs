@@ -3,12 +3,16 @@
 //! No single replica is trusted. A certificate carries enough signatures that at least one is from
 //! a correct replica, or that any two certificates share a correct signer (§4.2). Every certificate
 //! is validated in full, regardless of its sender.
+//!
+//! An *order* is a pre-prepare. A checkpoint's *mark* is its sequence number and state digest, and
+//! the *genesis* checkpoint is the empty initial state. Each `is_` method validates one type:
+//! `is_proof` a `Proof`, `is_prepared` a `Prepared`, and so on.
 
 use std::sync::Arc;
 
 use super::Pbft;
-use super::message::{CheckpointStatement, Digest, Order, Phase, Request, Statement};
-use crate::protocols::common::blocks_and_mempool::bears;
+use super::message::{CheckpointStatement, Digest, Order, Phase, Request, Statement, request_id};
+use crate::protocols::common::blocks_and_mempool::faults_tolerated;
 use crate::protocols::common::leader_rotation;
 use crate::sim::{Address, Signed};
 
@@ -94,29 +98,40 @@ pub struct Opening {
 impl Opening {
     /// Computes the initial state of a view from a quorum's view-change messages.
     pub fn of(changes: &[Arc<Signed<ViewChange>>]) -> Opening {
-        let all = || changes.iter().map(|change| change.value());
-        let stable = all().map(|change| &change.stable).max_by_key(|proof| proof.mark.seq);
-        let stable = stable.cloned().unwrap_or_default();
-        let low = stable.mark.seq;
-        let certificates = || all().flat_map(|change| &change.prepared);
-        let number = |certificate: &Arc<Prepared>| certificate.order.said.value().seq;
-        let high = certificates().map(number).max().unwrap_or(low).max(low);
-        let mut newest: Vec<Option<&Order>> = vec![None; (high - low) as usize];
-        for certificate in certificates().filter(|certificate| number(certificate) > low) {
-            let place = &mut newest[(number(certificate) - low - 1) as usize];
-            let view = |order: &Order| order.said.value().view;
-            if place.is_none_or(|known| view(known) < view(&certificate.order)) {
-                *place = Some(&certificate.order);
+        let proofs = changes.iter().map(|change| &change.value().stable);
+        let stable = proofs.max_by_key(|proof| proof.mark.seq).cloned().unwrap_or_default();
+        let first_seq = stable.mark.seq + 1;
+
+        // The prepared pre-prepare with the highest view, for each sequence number from
+        // `first_seq`.
+        let mut newest: Vec<Option<&Order>> = Vec::new();
+        for certificate in changes.iter().flat_map(|change| &change.value().prepared) {
+            let Statement { view, seq, .. } = *certificate.order.statement();
+            if seq < first_seq {
+                continue;
+            }
+            let index = (seq - first_seq) as usize;
+            if index >= newest.len() {
+                newest.resize(index + 1, None);
+            }
+            if newest[index].is_none_or(|order| order.statement().view < view) {
+                newest[index] = Some(&certificate.order);
             }
         }
-        let requests = newest.into_iter().map(|order| order.and_then(|order| order.request));
-        Opening { requests: requests.collect(), stable }
+
+        let requests = newest.into_iter().map(|order| order?.request).collect();
+        Opening { stable, requests }
+    }
+
+    /// Returns the last sequence number that the view starts with (the paper's max-s).
+    pub(super) fn last_seq(&self) -> u64 {
+        self.stable.mark.seq + self.requests.len() as u64
     }
 
     /// Returns the view's initial pre-prepares, for the primary to sign.
     pub fn statements(&self, view: u64) -> impl Iterator<Item = Statement> + '_ {
-        let numbers = self.stable.mark.seq + 1..;
-        numbers.zip(&self.requests).map(move |(seq, request)| {
+        let sequence_numbers = self.stable.mark.seq + 1..;
+        sequence_numbers.zip(&self.requests).map(move |(seq, request)| {
             let digest = Digest::of(request.as_ref());
             Statement { phase: Phase::PrePrepare, view, seq, digest }
         })
@@ -124,14 +139,16 @@ impl Opening {
 }
 
 /// Returns the smallest size at which any two quorums of `nodes` replicas share f + 1 of them.
+///
+/// Two quorums of size q share at least 2q - n replicas, so q = ⌈(n + f + 1) / 2⌉.
 pub(super) const fn quorum_size(nodes: u16) -> usize {
-    (nodes as usize + bears(nodes) as usize + 1).div_ceil(2)
+    (nodes as usize + faults_tolerated(nodes) as usize + 1).div_ceil(2)
 }
 
 impl Pbft {
     /// Returns f, the number of faulty replicas tolerated, where n ≥ 3f + 1 (§3).
     pub const fn faults(&self) -> usize {
-        bears(self.nodes) as usize
+        faults_tolerated(self.nodes) as usize
     }
 
     /// Returns the quorum size, 2f + 1 for n = 3f + 1 (§4.2). Any two quorums share f + 1 replicas,
@@ -159,12 +176,12 @@ impl Pbft {
     /// rules out duplicates.
     fn are_distinct_replicas<'a, T: 'a>(
         &self,
-        signed: impl Iterator<Item = &'a Signed<T>>,
+        messages: impl Iterator<Item = &'a Signed<T>>,
     ) -> bool {
-        let mut last = 0;
-        for one in signed {
-            match self.signer(one) {
-                Some(node) if node > last => last = node,
+        let mut previous = 0;
+        for message in messages {
+            match self.signer(message) {
+                Some(signer) if signer > previous => previous = signer,
                 _ => return false,
             }
         }
@@ -173,14 +190,14 @@ impl Pbft {
 
     /// Returns whether a request is signed by the client that it names.
     pub fn is_signed_by_client(request: &Request) -> bool {
-        let client = request.value().0.client;
+        let client = request_id(request).client;
         request.signer() == client && matches!(client, Address::Client(_))
     }
 
     /// Returns whether a pre-prepare is signed by its view's primary and matches the attached
     /// request.
     pub fn is_order(&self, order: &Order) -> bool {
-        let statement = order.said.value();
+        let statement = order.statement();
         statement.phase == Phase::PrePrepare
             && self.signer(&order.said) == Some(self.primary(statement.view))
             && statement.digest == Digest::of(order.request.as_ref())
@@ -190,64 +207,84 @@ impl Pbft {
     /// Returns whether a stable checkpoint proof is valid.
     pub fn is_proof(&self, proof: &Proof) -> bool {
         let Proof { mark, signed } = proof;
+        // Every replica knows the genesis checkpoint, so it has no signatures.
         if mark.seq == 0 {
             return *mark == self.genesis().mark && signed.is_empty();
         }
         mark.seq % self.spec.checkpoint_every == 0
             && signed.len() >= self.quorum()
             && self.are_distinct_replicas(signed.iter())
-            && signed.iter().all(|one| one.value() == mark)
+            && signed.iter().all(|checkpoint| checkpoint.value() == mark)
     }
 
     /// Returns whether a prepared certificate is valid.
     pub fn is_prepared(&self, certificate: &Prepared) -> bool {
         let Prepared { order, prepares } = certificate;
-        let statement = Statement { phase: Phase::Prepare, ..*order.said.value() };
+        let expected = Statement { phase: Phase::Prepare, ..*order.statement() };
+        let primary = order.said.signer();
+        // The primary's pre-prepare counts as its vote, so it must not also be among the prepares.
+        let vote_count = prepares.len() + 1;
         self.is_order(order)
-            && prepares.len() + 1 >= self.quorum()
+            && vote_count >= self.quorum()
             && self.are_distinct_replicas(prepares.iter())
             && prepares
                 .iter()
-                .all(|one| *one.value() == statement && one.signer() != order.said.signer())
+                .all(|prepare| *prepare.value() == expected && prepare.signer() != primary)
     }
 
     /// Returns whether a commit certificate is valid.
     pub fn is_decision(&self, decision: &Decision) -> bool {
         let Decision { view, seq, request, commits } = decision;
         let digest = decision.digest();
-        let statement = Statement { phase: Phase::Commit, view: *view, seq: *seq, digest };
+        let expected = Statement { phase: Phase::Commit, view: *view, seq: *seq, digest };
         commits.len() >= self.quorum()
             && self.are_distinct_replicas(commits.iter())
-            && commits.iter().all(|one| *one.value() == statement)
+            && commits.iter().all(|commit| *commit.value() == expected)
             && request.as_ref().is_none_or(Pbft::is_signed_by_client)
     }
 
     /// Returns whether a view-change message and all its certificates are valid (§4.4).
     pub fn is_view_change(&self, change: &Signed<ViewChange>) -> bool {
         let ViewChange { view, stable, prepared } = change.value();
-        let (low, high) = (stable.mark.seq, stable.mark.seq + self.window());
-        let mut last = low;
-        self.signer(change).is_some()
-            && self.is_proof(stable)
-            && prepared.iter().all(|certificate| {
-                let statement = certificate.order.said.value();
-                let in_order =
-                    statement.seq > last && statement.seq <= high && statement.view < *view;
-                last = statement.seq;
-                in_order && self.is_prepared(certificate)
-            })
+        if self.signer(change).is_none() || !self.is_proof(stable) {
+            return false;
+        }
+
+        // The certificates must be in ascending order, between the sender's watermarks, and from
+        // views before the requested one.
+        let high_watermark = stable.mark.seq + self.window();
+        let mut previous_seq = stable.mark.seq;
+        for certificate in prepared {
+            let statement = certificate.order.statement();
+            let is_in_order = previous_seq < statement.seq && statement.seq <= high_watermark;
+            if !is_in_order || statement.view >= *view || !self.is_prepared(certificate) {
+                return false;
+            }
+            previous_seq = statement.seq;
+        }
+        true
     }
 
     /// Validates a new-view message and returns the view's initial state, or `None` if the message
     /// is invalid (§4.4).
-    pub fn opening(&self, new: &Signed<NewView>) -> Option<Opening> {
-        let NewView { view, changes, orders } = new.value();
-        let proved = self.signer(new) == Some(self.primary(*view))
+    pub fn opening(&self, new_view: &Signed<NewView>) -> Option<Opening> {
+        let NewView { view, changes, orders } = new_view.value();
+        // The view's primary must show that a quorum of replicas validly requested this view.
+        let is_justified = self.signer(new_view) == Some(self.primary(*view))
             && changes.len() >= self.quorum()
             && self.are_distinct_replicas(changes.iter().map(AsRef::as_ref))
-            && changes.iter().all(|one| one.value().view == *view && self.is_view_change(one));
-        let opening = proved.then(|| Opening::of(changes))?;
-        let same = opening.statements(*view).eq(orders.iter().map(|order| *order.value()));
-        (same && orders.iter().all(|order| order.signer() == new.signer())).then_some(opening)
+            && changes
+                .iter()
+                .all(|change| change.value().view == *view && self.is_view_change(change));
+        if !is_justified {
+            return None;
+        }
+
+        // Repeat the primary's computation, and compare the pre-prepares.
+        let opening = Opening::of(changes);
+        let has_expected_orders =
+            opening.statements(*view).eq(orders.iter().map(|order| *order.value()));
+        let is_signed_by_primary = orders.iter().all(|order| order.signer() == new_view.signer());
+        (has_expected_orders && is_signed_by_primary).then_some(opening)
     }
 }

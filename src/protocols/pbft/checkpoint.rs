@@ -1,11 +1,25 @@
 //! Checkpoints, log garbage collection and state transfer to lagging replicas (§4.3).
+//!
+//! A checkpoint's *mark* is its sequence number and the digest of its state. The checkpoint is
+//! *stable* once a quorum has signed the same mark, and its sequence number is then the low
+//! watermark, `State::low`.
+//!
+//! Replicas accept sequence numbers only between the low and high watermarks. A checkpoint goes
+//! through these steps:
+//!
+//! 1. `take_checkpoint` snapshots the store at a fixed interval and broadcasts the signed mark.
+//! 2. `count_checkpoint` collects the marks until a quorum match.
+//! 3. `stabilise` advances the watermarks and discards the log below them.
+//! 4. `verify_local_checkpoint` compares this replica's snapshot with the quorum's mark.
+//!
+//! A replica that lags, or whose snapshot differs, gets the state from a peer in `on_state`.
 
 use std::sync::Arc;
 
 use super::MARKS_MAX;
 use super::certificates::Proof;
 use super::event_handlers::Step;
-use super::message::{CheckpointStatement, Message, Snapshot};
+use super::message::{CheckpointStatement, Message, Snapshot, request_id};
 use super::state::{Checkpoint, Delta};
 use crate::sim::{Address, Counted, ProtocolEvent, Reaction, Reason, Signed};
 
@@ -18,9 +32,12 @@ impl Step<'_> {
             return; // Far behind the quorum's stable checkpoint.
         }
         self.state.checkpoints.insert(mark.seq, checkpoint);
+        // The checkpoint became stable before this replica reached it, so it needs no more
+        // signatures. Only check that the local state matches.
         if mark.seq == self.state.low() {
             return self.verify_local_checkpoint();
         }
+
         self.drop_finished_requests();
         self.log_executed_requests(mark.seq);
         let signed = self.out.sign(mark);
@@ -30,36 +47,42 @@ impl Step<'_> {
 
     /// Handles a checkpoint message from another replica.
     pub(super) fn on_checkpoint(&mut self, from: Address, signed: Signed<CheckpointStatement>) {
-        let Some(by) = self.pbft.signer(&signed) else {
+        let Some(signer) = self.pbft.signer(&signed) else {
             return self.report_containment("signature", from);
         };
         let seq = signed.value().seq;
         if seq <= self.state.low() || !seq.is_multiple_of(self.pbft.spec.checkpoint_every) {
             return self.out.ignore(Reason::OutOfRange);
         }
+        // A checkpoint above the high watermark suggests that this replica lags behind its signer.
         if seq > self.high_watermark() {
-            self.state.ahead.insert(by);
+            self.state.ahead.insert(signer);
         }
-        self.count_checkpoint(by, signed);
+        self.count_checkpoint(signer, signed);
     }
 
     /// Records a checkpoint message. The checkpoint becomes stable once a quorum has signed the
     /// same digest (§4.3).
-    fn count_checkpoint(&mut self, by: u16, signed: Signed<CheckpointStatement>) {
+    fn count_checkpoint(&mut self, signer: u16, signed: Signed<CheckpointStatement>) {
         let mark = *signed.value();
-        let own = self.state.marks.entry(by).or_default();
-        let Err(place) = own.binary_search_by_key(&mark.seq, |known| known.value().seq) else {
+        let signer_marks = self.state.marks.entry(signer).or_default();
+        let Err(index) = signer_marks.binary_search_by_key(&mark.seq, |stored| stored.value().seq)
+        else {
             return self.out.ignore(Reason::Known); // Only the first one counts.
         };
-        own.insert(place, signed);
-        if own.len() > MARKS_MAX {
-            own.remove(0);
+        signer_marks.insert(index, signed);
+        // Drop the signer's lowest checkpoint, so that a Byzantine signer cannot exhaust memory.
+        if signer_marks.len() > MARKS_MAX {
+            signer_marks.remove(0);
         }
-        let all = self.state.marks.values().flatten();
-        let same: Vec<_> = all.filter(|known| *known.value() == mark).copied().collect();
-        self.out.count(Counted::Checkpoints, same.len(), self.pbft.quorum());
-        if same.len() >= self.pbft.quorum() {
-            self.stabilise(Arc::new(Proof { mark, signed: same }));
+
+        let all_marks = self.state.marks.values().flatten();
+        let matching: Vec<_> =
+            all_marks.filter(|stored| *stored.value() == mark).copied().collect();
+        self.out.count(Counted::Checkpoints, matching.len(), self.pbft.quorum());
+        if matching.len() >= self.pbft.quorum() {
+            self.stabilise(Arc::new(Proof { mark, signed: matching }));
+            // The higher watermarks may leave room for requests that were waiting.
             self.propose();
         }
     }
@@ -72,25 +95,37 @@ impl Step<'_> {
         }
         self.save(Delta::Proof(proof.clone()));
         self.state.stable = proof;
-        self.state.slots = self.state.slots.split(&seq).1;
-        let (_, here, later) = self.state.checkpoints.split_lookup(&seq);
-        self.state.checkpoints = later;
-        self.state.checkpoints.extend(here.map(|checkpoint| (seq, checkpoint)));
-        for own in self.state.marks.values_mut() {
-            own.retain(|mark| mark.value().seq > seq);
-        }
+        self.collect_garbage(seq);
         self.out.note(ProtocolEvent::Other("stable checkpoint", [seq, 0]));
         self.verify_local_checkpoint();
+    }
+
+    /// Discards the slots and checkpoint messages up to `seq`, and the snapshots before it.
+    fn collect_garbage(&mut self, seq: u64) {
+        let (_, later_slots) = self.state.slots.split(&seq);
+        self.state.slots = later_slots;
+
+        let (_, stable_checkpoint, later_checkpoints) = self.state.checkpoints.split_lookup(&seq);
+        self.state.checkpoints = later_checkpoints;
+        if let Some(checkpoint) = stable_checkpoint {
+            self.state.checkpoints.insert(seq, checkpoint);
+        }
+
+        for marks in self.state.marks.values_mut() {
+            marks.retain(|mark| mark.value().seq > seq);
+        }
     }
 
     /// Compares the local checkpoint with the stable one. If they differ, the local state is
     /// corrupt: the replica stops serving it to others and requests the correct state. A checkpoint
     /// that was rebuilt after a restart is installed if it matches, and otherwise just discarded.
     pub(super) fn verify_local_checkpoint(&mut self) {
-        let (seq, mark) = (self.state.low(), self.state.stable.mark);
+        let seq = self.state.low();
         let Some(checkpoint) = self.state.checkpoints.get(&seq).cloned() else { return };
+        // A snapshot beyond the last executed request can only come from replaying the log on disk
+        // (see `recovery.rs`).
         let is_rebuilt = self.state.executed < seq;
-        if checkpoint.mark != mark {
+        if checkpoint.mark != self.state.stable.mark {
             self.state.checkpoints.remove(&seq);
             if !is_rebuilt {
                 self.state.diverged = true;
@@ -108,21 +143,25 @@ impl Step<'_> {
     /// or has diverged (state transfer, §4.3).
     pub(super) fn on_state(&mut self, from: Address, snapshot: &Snapshot) {
         let Snapshot { proof, store } = snapshot;
-        let right =
-            |store: &crate::protocols::common::kv_store::Store| store.digest() == proof.mark.digest;
-        if !self.pbft.is_proof(proof) || !store.as_ref().is_none_or(right) {
+        let is_valid = self.pbft.is_proof(proof)
+            && store.as_ref().is_none_or(|store| store.digest() == proof.mark.digest);
+        if !is_valid {
             return self.report_containment("checkpoint quorum", from);
         }
         self.out.react(Reaction::CatchesUp);
         self.stabilise(proof.clone());
+
+        let Some(store) = store else { return };
+        // Install the state only if it is needed and belongs to the current stable checkpoint. The
+        // peer may have sent an older one.
         let mark = self.state.stable.mark;
-        let lacks = self.state.executed < mark.seq || self.state.diverged;
-        let Some(store) = store.as_ref().filter(|_| lacks && proof.mark == mark) else { return };
+        let needs_state = self.state.executed < mark.seq || self.state.diverged;
+        if !needs_state || proof.mark != mark {
+            return;
+        }
         self.install(Checkpoint { mark, store: store.clone() });
-        self.out.note(ProtocolEvent::Other(
-            "state transfer",
-            [mark.seq, u64::from(from.node().unwrap_or(0))],
-        ));
+        let sender = u64::from(from.node().unwrap_or(0));
+        self.out.note(ProtocolEvent::Other("state transfer", [mark.seq, sender]));
         self.execute();
         self.propose();
     }
@@ -131,7 +170,10 @@ impl Step<'_> {
     fn install(&mut self, checkpoint: Checkpoint) {
         let seq = checkpoint.mark.seq;
         self.state.store = checkpoint.store.clone();
-        (self.state.executed, self.state.diverged, self.state.behind) = (seq, false, true);
+        self.state.executed = seq;
+        self.state.diverged = false;
+        // Peers may have gone beyond the checkpoint, so ask them at the next retransmission.
+        self.state.behind = true;
         self.state.ahead.clear();
         self.state.checkpoints.insert(seq, checkpoint.clone());
         self.save(Delta::Checkpoint(checkpoint));
@@ -142,6 +184,6 @@ impl Step<'_> {
     /// would order them, so they would expire the view timer.
     fn drop_finished_requests(&mut self) {
         let store = &self.state.store;
-        self.state.waiting.retain(|_, waiting| store.known(waiting.request.value().0).is_none());
+        self.state.waiting.retain(|_, waiting| store.known(request_id(&waiting.request)).is_none());
     }
 }

@@ -1,4 +1,19 @@
-//! The three phases of one request, or a view change, as each replica sees them.
+//! Draws the three phases of one request, or a view change, as each replica sees them.
+//!
+//! A diagram has a table with a row for each replica, a caption, and a *card* of short facts for
+//! each replica. The UI may *follow* a request or a view change, and the diagram then shows that.
+//! Captions describe only the correct replicas: those that are neither crashed nor Byzantine.
+//!
+//! The table of a request has these columns:
+//!
+//! - view: the replica's view, or `wants 2` while it waits for view 2 to start.
+//! - pre-prepare: the request that the replica accepted for this sequence number.
+//! - prepare, commit: how many matching votes it holds, out of a quorum.
+//! - executed: the highest sequence number that it has executed.
+//!
+//! A `Moment` is the state of the cluster at one time. A `Topic` is what the UI follows: `Instance`
+//! is one sequence number, and `Election` a view change. The `frontier` says how far each replica
+//! lags.
 
 use std::collections::BTreeSet;
 
@@ -11,197 +26,332 @@ use crate::protocols::common::diagram::{
 };
 use crate::protocols::common::topic::Topic;
 use crate::sim::ProcessState;
+use crate::sim::kernel::node_states::NodeStates;
 
-/// A replica that lacks fewer requests may only be waiting for messages in flight.
+/// The smallest lag that is shown. A replica that lacks fewer requests may only be waiting for
+/// messages in flight.
 const LAG_MIN: u64 = 3;
 
-/// Returns the view and the request that a replica has accepted for a sequence number.
-fn accepted(state: &State, seq: u64) -> Option<(u64, Digest)> {
-    let slot = state.slots.get(&seq)?;
-    let orders = slot.phase(Phase::PrePrepare).map(|(_, it)| (it.value().view, it.value().digest));
-    slot.decided.as_ref().map(|it| (it.view, it.digest())).or_else(|| orders.max())
-}
-
-/// Counts a replica's votes that match what it has accepted. The pre-prepare is the primary's
-/// prepare.
-fn votes(pbft: &Pbft, state: &State, seq: u64, phase: Phase) -> Option<usize> {
-    let (slot, (view, digest)) = (state.slots.get(&seq)?, accepted(state, seq)?);
-    let primary = (phase == Phase::Prepare).then(|| pbft.primary(view));
-    let matching = slot.phase(phase).filter(|(by, vote)| {
-        (vote.value().view, vote.value().digest) == (view, digest) && Some(*by) != primary
-    });
-    let certified = slot.decided.as_ref().filter(|_| phase == Phase::Commit);
-    let count = matching.count() + usize::from(primary.is_some());
-    Some(count.max(certified.map_or(0, |it| it.commits.len())))
-}
-
-/// Says how far a replica is with a request.
-fn activity(pbft: &Pbft, state: &State, seq: u64) -> &'static str {
-    match votes(pbft, state, seq, Phase::Prepare) {
-        _ if !state.active => "changing view",
-        _ if state.executed >= seq => "done",
-
-        None => "awaits a request",
-        Some(prepares) if prepares < pbft.quorum() => "awaits prepares",
-        Some(_) => "awaits commits",
-    }
-}
-
-/// Fills in a card, about the followed request or else the next that the replica must execute.
-fn facts(moment: &Moment<'_>, pbft: &Pbft, state: &State, followed: Option<u64>) -> Vec<Fact> {
-    let seq = followed.unwrap_or(state.executed + 1);
-
-    vec![
-        Fact::new("executed", Cell::plain(state.executed)),
-        Fact::new("", Cell::plain(activity(pbft, state, seq))),
-        moment.stored(state.store.read(CARD_KEY)),
-    ]
-}
-
-/// Shows each replica's count of view-change messages. The columns are as wide as those of a
-/// request, so that the cards beside them stay in place.
-fn view_change(moment: &Moment<'_>) -> Option<Diagram> {
-    let states = moment.states::<Pbft>()?;
-    let (pbft, quorum) = (states.protocol(), states.protocol().quorum());
-    let (view, is_active) =
-        moment.correct().map(|it| (states.state(it).view, states.state(it).active)).max()?;
-    let cells = |node: u16| {
-        let state = states.state(node);
-        let asking = state.changes.values().filter(|it| it.value().view == view).count();
-        let proven = state.new_view.as_ref().filter(|it| it.value().view == view);
-        vec![
-            Cell::plain(state.view),
-            Cell::votes(proven.map_or(asking, |it| it.value().changes.len()), quorum),
-            proven.map_or_else(Cell::none, |_| Cell::of(Tone::Good, "yes")),
-            if state.active {
-                Cell::plain(format!("n{}", pbft.primary(state.view)))
-            } else {
-                Cell::none()
-            },
-        ]
-    };
-    let columns = ["view", "ViewChanges", "NewView", "led by"].map(|it| Column::new(it, 3));
-    let primary = pbft.primary(view);
-    let members: Vec<u16> = moment.correct().filter(|it| states.state(*it).view == view).collect();
-    let caption = if is_active && moment.life(primary) == ProcessState::Down {
-        format!("The replicas are still in view {view}, whose primary n{primary} has crashed.")
-    } else if is_active {
-        format!("n{primary} is the primary of view {view}.")
-    } else {
-        format!(
-            "{} for view {view} under n{primary}. A view change needs {quorum}.",
-            nodes_that(&members, ["asks", "ask"])
-        )
-    };
-    Some(Diagram {
-        frontier: None,
-        topic: Some(Topic::Election),
-        title: "The view change".to_owned(),
-        body: moment.table(columns.into(), cells),
-        caption,
-        cards: moment.cards(|node| facts(moment, pbft, states.state(node), None)),
-        rule: format!(
-            "A backup that times out asks for the next view. Its primary starts it once {quorum} have asked."
-        ),
-    })
-}
-
-fn caption(moment: &Moment<'_>, seq: u64) -> Option<String> {
-    let states = moment.states::<Pbft>()?;
-    let (pbft, replicas) = (states.protocol(), moment.correct().map(|it| (it, states.state(it))));
-    let (view, is_active) = replicas.clone().map(|(_, it)| (it.view, it.active)).max()?;
-    let those = |holds: &dyn Fn(&State) -> bool| -> Vec<u16> {
-        replicas.clone().filter(|(_, state)| holds(state)).map(|(node, _)| node).collect()
-    };
-    let orders = replicas.clone().filter_map(|(_, state)| accepted(state, seq));
-    let has_conflict = differ(orders.filter(|it| it.0 == view));
-    let (primary, executed) = (pbft.primary(view), those(&|state| state.executed >= seq));
-    let results = executed.iter().filter_map(|node| accepted(states.state(*node), seq));
-    let progress = match &executed[..] {
-        nodes if differ(results.map(|(_, digest)| digest)) => {
-            format!("{} executed different requests.", nodes_that(nodes, ["has", "have"]))
-        }
-        [] => format!("No correct replica has executed request {seq}."),
-        nodes => format!("{} executed request {seq}.", nodes_that(nodes, ["has", "have"])),
-    };
-    Some(if has_conflict {
-        format!("The primary n{primary} sent conflicting pre-prepares. {progress}")
-    } else if is_active {
-        progress
-    } else {
-        let asking = nodes_that(&those(&|state| state.view == view), ["asks", "ask"]);
-        format!("{asking} for view {view} under n{primary}. A view change needs {}.", pbft.quorum())
-    })
-}
-
+/// Draws the view change or a request. Returns `None` if no replica is correct.
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Pbft>()?;
-    let (pbft, replicas) = (states.protocol(), moment.correct().map(|node| states.state(node)));
-    let (quorum, executed) = (pbft.quorum(), replicas.clone().map(|it| it.executed).max()?);
-    let is_changing = replicas.clone().filter(|it| !it.active).count() >= pbft.weak();
-    if moment
-        .topic()
-        .is_some_and(|it| it == Topic::Election || is_changing && moment.instance().is_none())
-    {
-        return view_change(moment);
+    let view = moment.correct_nodes().map(|node| states.state(node).view).max()?;
+    let cluster = Cluster { moment: *moment, pbft: states.protocol(), states, view };
+    if cluster.should_show_view_change() {
+        Some(cluster.view_change_diagram())
+    } else {
+        cluster.request_diagram()
     }
-    let has_next = replicas.clone().any(|state| accepted(state, executed + 1).is_some());
-    // A replica that was sent another request than the others is stuck on it, so show that one.
-    let is_disputed =
-        |seq: &u64| differ(replicas.clone().filter_map(|state| Some(accepted(state, *seq)?.1)));
-    let awaited: BTreeSet<u64> = replicas.clone().map(|state| state.executed + 1).collect();
-    let newest = (executed + u64::from(has_next)).max(1);
-    // A checkpoint discards the votes.
-    let followed = moment.instance().filter(|seq| replicas.clone().all(|it| it.low() < *seq));
-    let seq = followed.or_else(|| awaited.into_iter().find(is_disputed)).unwrap_or(newest);
-    let orders =
-        moment.correct().chain(moment.all()).filter_map(|it| accepted(states.state(it), seq));
-    let name = |digest: Digest| moment.names.of(digest_item(digest));
-    // An order of an earlier view has been replaced, which is no conflict.
-    let first_of = |view: u64| orders.clone().find(|it| it.0 == view);
-    let cells = |node: u16| {
-        let state = states.state(node);
-        let order = accepted(state, seq).map(|order| {
-            let tone = if first_of(order.0) == Some(order) { Tone::Plain } else { Tone::Bad };
-            Cell::of(tone, name(order.1))
-        });
-        let tally = |phase| votes(pbft, state, seq, phase).map(|have| Cell::votes(have, quorum));
-        let view = if state.active { "" } else { "wants " };
-        let done = if state.executed >= seq { Tone::Good } else { Tone::Plain };
-        [
-            Some(Cell::plain(format!("{view}{}", state.view))),
-            order,
-            tally(Phase::Prepare),
-            tally(Phase::Commit),
-            Some(Cell::of(done, state.executed)),
-        ]
-        .map(|cell| cell.unwrap_or_else(Cell::none))
-        .into()
-    };
+}
 
-    let columns = vec![
-        Column::optional("view", 2).showing(&["#", "wants #"]),
-        Column::new("pre-prepare", 1)
-            .showing(&["$", "read-#", "null"])
-            .formerly_lettered("", orders.clone().map(|it| name(it.1))),
-        Column::new("prepare", 3),
-        Column::new("commit", 3),
-        Column { is_on_card: true, ..Column::optional("executed", 4) },
-    ];
-    Some(Diagram {
-        frontier: moment.frontier(None, "request", |node| {
-            Some(executed.saturating_sub(states.state(node).executed))
-                .filter(|it| *it >= LAG_MIN)
-                .unwrap_or(0)
-        }),
-        topic: Some(Topic::Instance("request", seq)),
-        title: format!("The three phases of request {seq}"),
-        body: moment.table(columns, cells),
-        caption: caption(moment, seq)?,
-        cards: moment.cards(|node| facts(moment, pbft, states.state(node), followed)),
-        rule: format!(
-            "The primary proposes a request. A replica executes after {quorum} matching prepares and \
-             {quorum} commits."
-        ),
-    })
+/// The replicas at one moment of a run.
+struct Cluster<'a> {
+    moment: Moment<'a>,
+    pbft: &'a Pbft,
+    states: NodeStates<'a, Pbft>,
+    /// The highest view that a correct replica has entered or requested.
+    view: u64,
+}
+
+/// The request that a replica has accepted for a sequence number, and the view in which it did so.
+#[derive(Clone, Copy, PartialEq)]
+struct Accepted {
+    view: u64,
+    digest: Digest,
+}
+
+// The diagram of a request.
+impl Cluster<'_> {
+    /// Draws the followed request, or else one on which the replicas disagree, or else the newest.
+    fn request_diagram(&self) -> Option<Diagram> {
+        let executed = self.correct_states().map(|state| state.executed).max()?;
+        let followed = self.followed_seq();
+        let seq =
+            followed.or_else(|| self.disputed_seq()).unwrap_or_else(|| self.newest_seq(executed));
+
+        let quorum = self.pbft.quorum();
+        Some(Diagram {
+            frontier: self.moment.frontier(None, "request", |node| self.lag(node, executed)),
+            topic: Some(Topic::Instance("request", seq)),
+            title: format!("The three phases of request {seq}"),
+            body: self.moment.table(self.request_columns(seq), |node| self.request_row(node, seq)),
+            caption: self.request_caption(seq),
+            cards: self.moment.cards(|node| self.card(node, followed)),
+            rule: format!(
+                "The primary proposes a request. A replica executes after {quorum} matching \
+                 prepares and {quorum} commits."
+            ),
+        })
+    }
+
+    /// Returns the sequence number of the followed request, unless a checkpoint has discarded its
+    /// votes.
+    fn followed_seq(&self) -> Option<u64> {
+        let seq = self.moment.instance()?;
+        self.correct_states().all(|state| state.low() < seq).then_some(seq)
+    }
+
+    /// Returns the lowest sequence number at which a replica is stuck, because it was sent another
+    /// request than the others.
+    fn disputed_seq(&self) -> Option<u64> {
+        let next_to_execute: BTreeSet<u64> =
+            self.correct_states().map(|state| state.executed + 1).collect();
+        next_to_execute.into_iter().find(|seq| {
+            let requests = self.correct_states().filter_map(|state| accepted(state, *seq));
+            differ(requests.map(|request| request.digest))
+        })
+    }
+
+    /// Returns the sequence number after `executed` if a replica has accepted a request for it, and
+    /// otherwise the last executed one.
+    fn newest_seq(&self, executed: u64) -> u64 {
+        let next = executed + 1;
+        let has_next = self.correct_states().any(|state| accepted(state, next).is_some());
+        if has_next { next } else { executed.max(1) }
+    }
+
+    /// Returns how many requests a replica is behind `executed`, or 0 if they are too few to show.
+    fn lag(&self, node: u16, executed: u64) -> u64 {
+        let lag = executed.saturating_sub(self.states.state(node).executed);
+        if lag >= LAG_MIN { lag } else { 0 }
+    }
+
+    /// Returns the table's columns, each with its usual width.
+    ///
+    /// `showing` lists the patterns against which a lesson's claims about a cell are checked: `#`
+    /// is a number and `$` the name of a value. `formerly_lettered` records the letters (A, B, ...)
+    /// that named the requests up to release 0.4.0.
+    fn request_columns(&self, seq: u64) -> Vec<Column> {
+        let names = self.accepted_requests(seq).map(|request| self.request_name(request));
+        vec![
+            Column::optional("view", 2).showing(&["#", "wants #"]),
+            Column::new("pre-prepare", 1)
+                .showing(&["$", "read-#", "null"])
+                .formerly_lettered("", names),
+            Column::new("prepare", 3),
+            Column::new("commit", 3),
+            Column { is_on_card: true, ..Column::optional("executed", 4) },
+        ]
+    }
+
+    fn request_row(&self, node: u16, seq: u64) -> Vec<Cell> {
+        let state = self.states.state(node);
+        let view_prefix = if state.active { "" } else { "wants " };
+        let executed_tone = if state.executed >= seq { Tone::Good } else { Tone::Plain };
+        vec![
+            Cell::plain(format!("{view_prefix}{}", state.view)),
+            self.pre_prepare_cell(state, seq),
+            self.votes_cell(state, seq, Phase::Prepare),
+            self.votes_cell(state, seq, Phase::Commit),
+            Cell::of(executed_tone, state.executed),
+        ]
+    }
+
+    /// Names the accepted request, and marks it if it conflicts with the first one of its view. A
+    /// pre-prepare of an earlier view has been replaced, which is no conflict.
+    fn pre_prepare_cell(&self, state: &State, seq: u64) -> Cell {
+        let Some(request) = accepted(state, seq) else { return Cell::none() };
+        let first_of_view = self.accepted_requests(seq).find(|other| other.view == request.view);
+        let tone = if first_of_view == Some(request) { Tone::Plain } else { Tone::Bad };
+        Cell::of(tone, self.request_name(request))
+    }
+
+    fn votes_cell(&self, state: &State, seq: u64, phase: Phase) -> Cell {
+        match self.count_votes(state, seq, phase) {
+            Some(count) => Cell::votes(count, self.pbft.quorum()),
+            None => Cell::none(),
+        }
+    }
+
+    fn request_caption(&self, seq: u64) -> String {
+        let requests = self.correct_states().filter_map(|state| accepted(state, seq));
+        let has_conflict = differ(requests.filter(|request| request.view == self.view));
+        if has_conflict {
+            let primary = self.pbft.primary(self.view);
+            let progress = self.describe_execution(seq);
+            format!("The primary n{primary} sent conflicting pre-prepares. {progress}")
+        } else if self.has_view_started() {
+            self.describe_execution(seq)
+        } else {
+            self.describe_view_change()
+        }
+    }
+
+    /// Says which correct replicas have executed the request at `seq`.
+    fn describe_execution(&self, seq: u64) -> String {
+        let nodes: Vec<u16> = self
+            .moment
+            .correct_nodes()
+            .filter(|node| self.states.state(*node).executed >= seq)
+            .collect();
+        if nodes.is_empty() {
+            return format!("No correct replica has executed request {seq}.");
+        }
+
+        let nodes_have = nodes_that(&nodes, ["has", "have"]);
+        let requests = nodes.iter().filter_map(|node| accepted(self.states.state(*node), seq));
+        if differ(requests.map(|request| request.digest)) {
+            format!("{nodes_have} executed different requests.")
+        } else {
+            format!("{nodes_have} executed request {seq}.")
+        }
+    }
+
+    /// Lists what the replicas have accepted for `seq`: first the correct ones, and then all.
+    fn accepted_requests(&self, seq: u64) -> impl Iterator<Item = Accepted> {
+        let nodes = self.moment.correct_nodes().chain(self.moment.node_numbers());
+        nodes.filter_map(move |node| accepted(self.states.state(node), seq))
+    }
+
+    fn request_name(&self, request: Accepted) -> String {
+        self.moment.names.name_of(digest_item(request.digest))
+    }
+}
+
+// The diagram of a view change.
+impl Cluster<'_> {
+    /// Returns whether to draw the view change in place of a request.
+    fn should_show_view_change(&self) -> bool {
+        match self.moment.topic() {
+            Some(Topic::Election) => true,
+            Some(Topic::Instance(..)) | None => false,
+            // The UI follows some other activity. Show the view change once f + 1 replicas have
+            // left their view, since that many make all others join them.
+            Some(_) => {
+                let changing_view = self.correct_states().filter(|state| !state.active);
+                changing_view.count() >= self.pbft.weak()
+            }
+        }
+    }
+
+    /// Shows each replica's count of view-change messages. The columns are as wide as those of a
+    /// request, so that the cards beside them stay in place.
+    fn view_change_diagram(&self) -> Diagram {
+        let columns =
+            ["view", "ViewChanges", "NewView", "led by"].map(|heading| Column::new(heading, 3));
+        let quorum = self.pbft.quorum();
+        Diagram {
+            frontier: None,
+            topic: Some(Topic::Election),
+            title: "The view change".to_owned(),
+            body: self.moment.table(columns.into(), |node| self.view_change_row(node)),
+            caption: self.view_change_caption(),
+            cards: self.moment.cards(|node| self.card(node, None)),
+            rule: format!(
+                "A backup that times out asks for the next view. Its primary starts it once \
+                 {quorum} have asked."
+            ),
+        }
+    }
+
+    fn view_change_row(&self, node: u16) -> Vec<Cell> {
+        let state = self.states.state(node);
+        let new_view =
+            state.new_view.as_ref().filter(|new_view| new_view.value().view == self.view);
+        // Once the view has started, count the messages that its primary collected.
+        let view_changes = match new_view {
+            Some(new_view) => new_view.value().changes.len(),
+            None => state.view_changes_for(self.view).count(),
+        };
+        let primary = self.pbft.primary(state.view);
+        vec![
+            Cell::plain(state.view),
+            Cell::votes(view_changes, self.pbft.quorum()),
+            if new_view.is_some() { Cell::of(Tone::Good, "yes") } else { Cell::none() },
+            if state.active { Cell::plain(format!("n{primary}")) } else { Cell::none() },
+        ]
+    }
+
+    fn view_change_caption(&self) -> String {
+        if !self.has_view_started() {
+            return self.describe_view_change();
+        }
+        let view = self.view;
+        let primary = self.pbft.primary(view);
+        if self.moment.process_state(primary) == ProcessState::Down {
+            format!("The replicas are still in view {view}, whose primary n{primary} has crashed.")
+        } else {
+            format!("n{primary} is the primary of view {view}.")
+        }
+    }
+
+    /// Says which correct replicas have requested the highest view.
+    fn describe_view_change(&self) -> String {
+        let view = self.view;
+        let nodes: Vec<u16> = self
+            .moment
+            .correct_nodes()
+            .filter(|node| self.states.state(*node).view == view)
+            .collect();
+        let nodes_ask = nodes_that(&nodes, ["asks", "ask"]);
+        let primary = self.pbft.primary(view);
+        let quorum = self.pbft.quorum();
+        format!("{nodes_ask} for view {view} under n{primary}. A view change needs {quorum}.")
+    }
+}
+
+// Parts of both diagrams.
+impl Cluster<'_> {
+    fn correct_states(&self) -> impl Iterator<Item = &State> {
+        self.moment.correct_nodes().map(|node| self.states.state(node))
+    }
+
+    fn has_view_started(&self) -> bool {
+        self.correct_states().any(|state| state.view == self.view && state.active)
+    }
+
+    /// Fills in a card, about the followed request or else the next that the replica must execute.
+    fn card(&self, node: u16, followed_seq: Option<u64>) -> Vec<Fact> {
+        let state = self.states.state(node);
+        let seq = followed_seq.unwrap_or(state.executed + 1);
+        vec![
+            Fact::new("executed", Cell::plain(state.executed)),
+            Fact::new("", Cell::plain(self.activity(state, seq))),
+            self.moment.stored(state.store.read(CARD_KEY)),
+        ]
+    }
+
+    /// Says how far a replica is with a request.
+    fn activity(&self, state: &State, seq: u64) -> &'static str {
+        if !state.active {
+            return "changing view";
+        }
+        if state.executed >= seq {
+            return "done";
+        }
+        match self.count_votes(state, seq, Phase::Prepare) {
+            None => "awaits a request",
+            Some(prepares) if prepares < self.pbft.quorum() => "awaits prepares",
+            Some(_) => "awaits commits",
+        }
+    }
+
+    /// Counts the prepares or commits that a replica holds for the request that it has accepted.
+    fn count_votes(&self, state: &State, seq: u64, phase: Phase) -> Option<usize> {
+        let slot = state.slots.get(&seq)?;
+        let Accepted { view, digest } = accepted(state, seq)?;
+        let matching = slot
+            .phase(phase)
+            .filter(|(_, vote)| vote.value().view == view && vote.value().digest == digest);
+
+        if phase == Phase::Prepare {
+            // The pre-prepare is the primary's prepare.
+            let primary = self.pbft.primary(view);
+            return Some(matching.filter(|(signer, _)| *signer != primary).count() + 1);
+        }
+        // A replica that caught up may have the commits only in a certificate from a peer.
+        let in_certificate = slot.decided.as_ref().map_or(0, |decision| decision.commits.len());
+        Some(matching.count().max(in_certificate))
+    }
+}
+
+/// Returns the decided request at `seq`, or else that of the newest pre-prepare.
+fn accepted(state: &State, seq: u64) -> Option<Accepted> {
+    let slot = state.slots.get(&seq)?;
+    if let Some(decision) = &slot.decided {
+        return Some(Accepted { view: decision.view, digest: decision.digest() });
+    }
+    let pre_prepares = slot.phase(Phase::PrePrepare).map(|(_, signed)| signed.value());
+    let newest = pre_prepares.max_by_key(|statement| (statement.view, statement.digest))?;
+    Some(Accepted { view: newest.view, digest: newest.digest })
 }

@@ -1,9 +1,20 @@
 //! Event dispatch and shared helpers for sending, persistence and timers.
+//!
+//! `Step::handle` passes each event to a handler in one of the sibling files, and then updates two
+//! timers from the resulting state:
+//!
+//! - `Timer::View` starts a view change if a request or a new view takes too long. `state.watch`
+//!   says which of them it is waiting for.
+//! - `Timer::Complete` retransmits while anything is outstanding. `state.completing` says whether
+//!   it is armed.
+//!
+//! `state.active` is false during a view change. The *watermarks* bound the sequence numbers that a
+//! replica accepts, and `state.low()`, the last stable checkpoint, is the lower one.
 
 use super::message::{Message, Statement};
 use super::state::{Delta, Slot, State, Watch};
-use super::{DOUBLINGS_MAX, Pbft, Timer};
-use crate::sim::{Address, Event, MessageKind, Outbox, ProtocolEvent, Role, Signed, Span};
+use super::{Pbft, Timer};
+use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role};
 
 /// A replica's configuration, state and outbox, borrowed while it handles one event.
 pub struct Step<'a> {
@@ -25,6 +36,7 @@ impl Step<'_> {
         self.update_timers();
     }
 
+    /// Passes a message to its handler. Drops it if the sender is not a replica.
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| (1..=self.pbft.nodes).contains(node)) else {
             return;
@@ -33,18 +45,14 @@ impl Step<'_> {
             Message::Request(request) => self.on_forwarded_request(from, request),
             Message::PrePrepare(order) => self.on_pre_prepare(node, &order),
             Message::Vote(signed) => self.on_vote(from, signed),
-            Message::Checkpoint(mark) => self.on_checkpoint(from, mark),
+            Message::Checkpoint(signed) => self.on_checkpoint(from, signed),
             Message::ViewChange(change) => self.on_view_change(from, change),
-            Message::NewView(new) => self.on_new_view(from, new),
+            Message::NewView(new_view) => self.on_new_view(from, &new_view),
             Message::Status(status) => self.on_status(node, status),
             Message::Decision(decision) => self.on_decision(from, decision),
             Message::State(snapshot) => self.on_state(from, &snapshot),
-            Message::Garbled(kind) => self.on_corrupt_message(from, kind),
+            Message::Garbled(_) => self.report_containment("signature", from),
         }
-    }
-
-    fn on_corrupt_message(&mut self, from: Address, _: &'static MessageKind) {
-        self.report_containment("signature", from);
     }
 
     /// Returns whether this replica is its view's primary.
@@ -59,14 +67,14 @@ impl Step<'_> {
     }
 
     /// Returns whether a sequence number is between the watermarks (§4.2).
-    pub fn in_window(&self, seq: u64) -> bool {
+    pub fn is_in_window(&self, seq: u64) -> bool {
         self.state.low() < seq && seq <= self.high_watermark()
     }
 
     /// Returns the messages and certificates stored for sequence number `seq`, creating an empty
     /// record if needed. `seq` must be between the watermarks.
     pub fn slot(&mut self, seq: u64) -> &mut Slot {
-        invariant!(self.in_window(seq), "there are slots between the watermarks alone");
+        invariant!(self.is_in_window(seq), "there are slots between the watermarks alone");
         self.state.slots.entry(seq).or_default()
     }
 
@@ -88,46 +96,57 @@ impl Step<'_> {
 
     /// Signs a prepare or commit, stores it locally and broadcasts it.
     pub fn cast_vote(&mut self, statement: Statement) {
-        let signed: Signed<Statement> = self.out.sign(statement);
+        let signed = self.out.sign(statement);
         let me = self.state.me;
         self.slot(statement.seq).put(me, signed);
         self.broadcast(&Message::Vote(signed));
     }
 
-    /// Records in the trace that the safeguard named `by`, such as "signature", rejected a message
-    /// from `from`.
-    pub fn report_containment(&mut self, by: &'static str, from: Address) {
-        self.out.note(ProtocolEvent::Contained { by, from });
+    /// Records in the trace that a safeguard, such as "signature", rejected a message from `from`.
+    pub fn report_containment(&mut self, safeguard: &'static str, from: Address) {
+        self.out.note(ProtocolEvent::Contained { by: safeguard, from });
     }
 
     /// Emits the replica's role in the current view to the trace.
     pub fn report_role(&mut self) {
-        let leads = self.state.active && self.is_primary();
-        let role = if leads { Role::Primary } else { Role::Backup };
+        let is_active_primary = self.state.active && self.is_primary();
+        let role = if is_active_primary { Role::Primary } else { Role::Backup };
         self.out.note(ProtocolEvent::Role { role, epoch: self.state.view });
     }
 
     /// Arms or disarms the view and retransmission timers to match the current state.
     pub fn update_timers(&mut self) {
-        let watch = self.awaited_event();
-        if watch != self.state.watch {
-            self.state.watch = watch;
-            if watch == Watch::Nothing {
-                self.out.disarm(Timer::View);
-            } else {
-                let timeout = self.view_timeout();
-                self.out.arm(Timer::View, timeout..=timeout);
-            }
+        self.update_view_timer();
+        self.update_retransmission_timer();
+    }
+
+    fn update_view_timer(&mut self) {
+        let awaited = self.awaited_event();
+        // Leave the timer running while it waits for the same event.
+        if awaited == self.state.watch {
+            return;
         }
-        let lacks = self.needs_retransmission();
-        if lacks && !self.state.completing {
+        self.state.watch = awaited;
+        if awaited == Watch::Nothing {
+            self.out.disarm(Timer::View);
+        } else {
+            let timeout = self.pbft.view_timeout(self.state);
+            self.out.arm(Timer::View, timeout..=timeout);
+        }
+    }
+
+    fn update_retransmission_timer(&mut self) {
+        let is_needed = self.needs_retransmission();
+        let is_armed = self.state.completing;
+        if is_needed && !is_armed {
+            // Remember the progress so far, to tell on expiry whether the replica is stuck.
             self.state.executed_then = self.state.executed;
-            let every = self.pbft.spec.complete_every;
-            self.out.arm(Timer::Complete, every..=every);
-        } else if !lacks && self.state.completing {
+            let interval = self.pbft.spec.complete_every;
+            self.out.arm(Timer::Complete, interval..=interval);
+        } else if !is_needed && is_armed {
             self.out.disarm(Timer::Complete);
         }
-        self.state.completing = lacks;
+        self.state.completing = is_needed;
     }
 
     /// Returns the event that the view timer should wait for (§4.4, §4.5.2). Normally a backup
@@ -136,24 +155,19 @@ impl Step<'_> {
     /// lone replica does not keep timing out into ever higher views.
     fn awaited_event(&self) -> Watch {
         if !self.state.active {
-            let left =
-                self.state.changes.values().filter(|c| c.value().view >= self.state.view).count();
-            let all = left >= self.pbft.quorum();
-            return if all { Watch::View(self.state.view) } else { Watch::Nothing };
+            let has_quorum = self.state.view_change_count() >= self.pbft.quorum();
+            return if has_quorum { Watch::View(self.state.view) } else { Watch::Nothing };
         }
-        match self.state.watch {
-            _ if self.is_primary() => Watch::Nothing,
-            // If the view timer is already waiting for a request that is still pending, leave it
-            // running. That request is still the oldest one.
-            Watch::Request(key) if self.state.waiting.contains_key(&key) => self.state.watch,
-            _ => self.state.oldest().map_or(Watch::Nothing, Watch::Request),
+        if self.is_primary() {
+            return Watch::Nothing;
         }
-    }
-
-    /// Returns the view timeout. It doubles with each consecutive view change after the first, and
-    /// resets when a request is executed (§4.5.2).
-    pub fn view_timeout(&self) -> Span {
-        let doublings = self.state.doubled.saturating_sub(1).min(DOUBLINGS_MAX);
-        Span(self.pbft.spec.view_timeout.0 << doublings)
+        // If the view timer is already waiting for a request that is still pending, leave it
+        // running. That request is still the oldest one.
+        if let Watch::Request(key) = self.state.watch
+            && self.state.waiting.contains_key(&key)
+        {
+            return self.state.watch;
+        }
+        self.state.oldest().map_or(Watch::Nothing, Watch::Request)
     }
 }

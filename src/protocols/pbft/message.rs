@@ -1,4 +1,8 @@
 //! PBFT messages, in protocol order.
+//!
+//! The file also defines a `MessageKind` for each type of message, which says how the trace and the
+//! UI show it. `Message::detail` gives the values of the kind's `fields`, in order, padded with
+//! zeros to four.
 
 use std::sync::Arc;
 
@@ -10,6 +14,17 @@ use crate::sim::{Address, CallId, MessageClass, MessageKind, MessageSummary, Op,
 
 /// A client request with the client's signature, so that a primary cannot forge it (§4.1).
 pub type Request = Signed<(CallId, Op)>;
+
+/// Returns the ID of a request, which names its client and serial number.
+pub(super) fn request_id(request: &Request) -> CallId {
+    let (id, _) = request.value();
+    *id
+}
+
+pub(super) fn request_op(request: &Request) -> Op {
+    let (_, op) = request.value();
+    *op
+}
 
 /// A request digest, assumed to be collision-resistant (§2).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -28,7 +43,7 @@ impl Digest {
         };
         let parts = [call.key(), kind, key, value];
         let digest = parts.into_iter().fold(0, |digest, part| mix(digest ^ mix(part)));
-        Digest(digest.max(1))
+        Digest(digest.max(1)) // 0 is the null request.
     }
 }
 
@@ -62,6 +77,13 @@ pub struct Order {
     pub said: Signed<Statement>,
     /// The request, or `None` for the null request.
     pub request: Option<Request>,
+}
+
+impl Order {
+    /// Returns the signed content: the phase, view, sequence number and digest.
+    pub(super) fn statement(&self) -> &Statement {
+        self.said.value()
+    }
 }
 
 /// The signed content of a checkpoint message: `⟨CHECKPOINT, n, d⟩` (§4.3).
@@ -129,17 +151,17 @@ impl Message {
             Message::Request(request) => {
                 let (call, op) = request.value();
                 let client = match call.client {
-                    Address::Client(k) | Address::Node(k) | Address::Monitor(k) => u64::from(k),
+                    Address::Client(id) | Address::Node(id) | Address::Monitor(id) => u64::from(id),
                 };
                 MessageSummary::new(&REQUEST, [client, u64::from(call.serial), op.key(), 0])
             }
-            Message::PrePrepare(order) => statement_summary(&PRE_PREPARE, order.said.value()),
-            Message::Vote(statement) => {
-                let commits = statement.value().phase == Phase::Commit;
-                statement_summary(if commits { &COMMIT } else { &PREPARE }, statement.value())
+            Message::PrePrepare(order) => statement_summary(&PRE_PREPARE, order.statement()),
+            Message::Vote(vote) => {
+                let kind = if vote.value().phase == Phase::Commit { &COMMIT } else { &PREPARE };
+                statement_summary(kind, vote.value())
             }
-            Message::Checkpoint(mark) => {
-                let CheckpointStatement { seq, digest } = *mark.value();
+            Message::Checkpoint(checkpoint) => {
+                let CheckpointStatement { seq, digest } = *checkpoint.value();
                 MessageSummary::new(&CHECKPOINT, [seq, short_digest(digest), 0, 0])
             }
             Message::ViewChange(change) => {
@@ -147,8 +169,8 @@ impl Message {
                 let values = [*view, stable.mark.seq, prepared.len() as u64, 0];
                 MessageSummary::new(&VIEW_CHANGE, values)
             }
-            Message::NewView(new) => {
-                let NewView { view, changes, orders } = new.value();
+            Message::NewView(new_view) => {
+                let NewView { view, changes, orders } = new_view.value();
                 MessageSummary::new(
                     &NEW_VIEW,
                     [*view, changes.len() as u64, orders.len() as u64, 0],
@@ -164,8 +186,8 @@ impl Message {
             }
             Message::State(snapshot) => {
                 let CheckpointStatement { seq, digest } = snapshot.proof.mark;
-                let holds = u64::from(snapshot.store.is_some());
-                MessageSummary::new(&STATE, [seq, short_digest(digest), holds, 0])
+                let has_store = u64::from(snapshot.store.is_some());
+                MessageSummary::new(&STATE, [seq, short_digest(digest), has_store, 0])
             }
             Message::Garbled(_) => MessageSummary::new(&GARBLED, [0; 4]),
         }

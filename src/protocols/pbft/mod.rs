@@ -18,7 +18,8 @@
 //! | `recovery.rs` | recovery from a crash |
 //! | `byzantine.rs` | message forgery and bit flips |
 //! | `invariants.rs` | internal invariants, for tests |
-//! | `status_report.rs` | status reports for the UI |
+//! | `status_report.rs`, `diagram.rs` | status reports and diagrams for the UI |
+//! | `facts.rs` | what the rest of the program may know about PBFT |
 //!
 //! # The problem
 //!
@@ -49,8 +50,8 @@
 //! decided (§4.2).
 //!
 //! Each replica executes requests in sequence order and replies to the client, which accepts a
-//! result after f + 1 matching replies (§4.1). A request takes five message delays and (n − 1) + (n
-//! − 1)² + n (n − 1) = 2 n (n − 1) messages between replicas.
+//! result after f + 1 matching replies (§4.1). A request takes five message delays and
+//! (n − 1) + (n − 1)² + n (n − 1) = 2 n (n − 1) messages between replicas.
 //!
 //! # Watermarks and checkpoints
 //!
@@ -113,7 +114,7 @@ use serde::{Deserialize, Serialize};
 pub use state::{Checkpoint, Delta, DurableSlot, Slot, Stable, State, Waiting, Watch};
 
 use super::common::kv_store::Store;
-use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
+use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_pbft::*;
 use crate::sim::{
@@ -159,7 +160,7 @@ pub struct PbftSpec {
 }
 
 /// Catalogue entry for PBFT: its description, fault tolerance and checked properties.
-pub static ENTRY: Listed = Listed {
+pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "pbft",
     also: &[],
     title: "a replicated log that stays consistent with up to f Byzantine replicas of 3f + 1",
@@ -223,9 +224,9 @@ impl PbftSpec {
         if self.complete_every < self.view_timeout {
             return Ok(());
         }
-        let (found, timeout) = (self.complete_every, self.view_timeout);
-        let message = format!("`{found}` is not shorter than the view timeout");
-        let expected = format!("less than the view timeout, {timeout}");
+
+        let message = format!("`{}` is not shorter than the view timeout", self.complete_every);
+        let expected = format!("less than the view timeout, {}", self.view_timeout);
         Err(InvalidSetting { field: "complete_every", message, expected })
     }
 }
@@ -277,13 +278,22 @@ impl Pbft {
         self.spec.checkpoint_every * CHECKPOINTS_AHEAD
     }
 
+    /// Returns a replica's view timeout. It doubles with each consecutive view change after the
+    /// first, and resets when a request is executed (§4.5.2).
+    fn view_timeout(&self, state: &State) -> Span {
+        let doublings = state.doubled.saturating_sub(1).min(DOUBLINGS_MAX);
+        Span(self.spec.view_timeout.0 << doublings)
+    }
+
     /// Builds the state of a booting replica from its disk. The stored checkpoint is used only if
     /// it matches its digest.
     fn state_from_disk(&self, me: u16, disk: Option<&Stable>) -> State {
         let genesis = self.genesis();
         let mut state = State::new(me, &genesis);
         let Some(disk) = disk else { return state };
-        (state.view, state.active) = (disk.view, !disk.waits);
+
+        state.view = disk.view;
+        state.active = !disk.waits;
         state.new_view.clone_from(&disk.new_view);
         // Assume that the replica is lagging, because peers may have advanced while it was down and
         // recent messages may be lost.
@@ -291,6 +301,7 @@ impl Pbft {
         if let Some(proof) = &disk.proof {
             state.stable = proof.clone();
         }
+
         let Checkpoint { mark, store } = &disk.checkpoint;
         if *mark == CheckpointStatement::default() {
             return state;
@@ -301,7 +312,8 @@ impl Pbft {
             state.diverged = true;
             return state;
         }
-        (state.executed, state.store) = (mark.seq, store.clone());
+        state.executed = mark.seq;
+        state.store = store.clone();
         state.checkpoints = imbl::OrdMap::unit(mark.seq, disk.checkpoint.clone());
         state
     }
@@ -371,8 +383,8 @@ impl Protocol for Pbft {
         self.forge_message(state, msg, signer)
     }
 
-    fn flip(what: Flip<'_, Pbft>, bit: u64) -> bool {
-        byzantine::flip_bit(what, bit)
+    fn flip(target: Flip<'_, Pbft>, bit: u64) -> bool {
+        byzantine::flip_bit(target, bit)
     }
 }
 

@@ -1,18 +1,33 @@
 //! Normal-case operation: client requests, the three phases and execution (§4.1, §4.2).
+//!
+//! A *slot* holds the messages for one sequence number, and an `Order` is a pre-prepare with its
+//! request. Calls of `out.react`, `out.ignore` and `out.decide` only tell the UI what the replica
+//! did. They do not affect the protocol.
+//!
+//! A request passes through these methods:
+//!
+//! 1. `on_client_request` adds it to the pending requests, `state.waiting`.
+//! 2. On the primary, `propose` assigns it a sequence number and broadcasts a pre-prepare.
+//! 3. On a backup, `on_pre_prepare` checks that message, and `accept` broadcasts a prepare.
+//! 4. `on_vote` stores prepares and commits. `advance` broadcasts a commit after a quorum of
+//!    prepares, and decides the request after a quorum of commits.
+//! 5. `execute` applies the decided requests in order and responds to the clients.
+//!
+//! A replica accepts only sequence numbers between two *watermarks*, of which `state.low()` is the
+//! lower. `state.active` is false during a view change. `report_containment` records in the trace
+//! which safeguard rejected a message.
 
 use std::sync::Arc;
 
-use super::WAITING_MAX;
 use super::certificates::{Decision, Prepared};
 use super::event_handlers::Step;
-use super::message::{Digest, Message, Order, Phase, Request, Statement};
-use super::state::{Delta, Slot, Waiting};
+use super::message::{Digest, Message, Order, Phase, Request, Statement, request_id};
+use super::state::{Delta, Slot, SlotMessages, Waiting};
+use super::{Pbft, WAITING_MAX};
 use crate::protocols::common::kv_store::{Applied, Command};
-use crate::sim::DecisionKind;
-use crate::sim::collections::Sort;
 use crate::sim::{
-    Address, CallId, Counted, Outcome, ProtocolEvent, Reaction, Reason, Signed, Slot as Entry,
-    Until, WriteId,
+    Address, CallId, Counted, DecisionKind, Outcome, ProtocolEvent, Reaction, Reason, Signed,
+    Slot as LogEntry, Until, WriteId,
 };
 
 impl Step<'_> {
@@ -24,35 +39,39 @@ impl Step<'_> {
     /// for the request to execute.
     pub(super) fn on_client_request(&mut self, call: CallId) {
         let Some(request) = self.out.signed_request() else { return };
-        if let Some(before) = self.state.store.known(call) {
-            self.answer_duplicate(call, before);
-            return;
+        if let Some(applied) = self.state.store.known(call) {
+            return self.respond_to_duplicate(call, applied);
         }
+
         let primary = self.pbft.primary(self.state.view);
-        if self.state.active && primary != self.state.me && call.attempt == 1 {
-            self.out.answer(call, Outcome::Redirect(Some(Address::Node(primary))));
-            return;
+        let is_active_backup = self.state.active && !self.is_primary();
+        if is_active_backup && call.attempt == 1 {
+            return self.out.answer(call, Outcome::Redirect(Some(Address::Node(primary))));
         }
+
         self.add_pending(request);
         if self.is_primary() {
             self.propose();
-        } else if self.state.active
-            && self.state.waiting.get(&call.key()).is_some_and(|w| !w.ordered)
-        {
+        } else if is_active_backup && self.awaits_sequence_number(call) {
             self.out.decide_on(call, DecisionKind::ForwardsRequest(Address::Node(primary)));
             self.send(primary, Message::Request(request));
         }
         self.out.react(Reaction::Keeps(Until::Ordered));
     }
 
+    /// Returns whether a request is pending and has no sequence number in this view.
+    fn awaits_sequence_number(&self, call: CallId) -> bool {
+        self.state.waiting.get(&call.key()).is_some_and(|waiting| !waiting.ordered)
+    }
+
     /// Handles a request forwarded by a backup.
     pub(super) fn on_forwarded_request(&mut self, from: Address, request: Request) {
-        if !super::Pbft::is_signed_by_client(&request) {
+        if !Pbft::is_signed_by_client(&request) {
             return self.report_containment("client signature", from);
         }
-        let call = request.value().0;
-        if let Some(before) = self.state.store.known(call) {
-            self.answer_duplicate(call, before);
+        let call = request_id(&request);
+        if let Some(applied) = self.state.store.known(call) {
+            self.respond_to_duplicate(call, applied);
         } else {
             self.add_pending(request);
             self.propose();
@@ -61,18 +80,18 @@ impl Step<'_> {
     }
 
     /// Responds to a duplicate request without executing it again (§4.1).
-    fn answer_duplicate(&mut self, call: CallId, before: Applied) {
+    fn respond_to_duplicate(&mut self, call: CallId, applied: Applied) {
         self.out.ignore_duplicate(call);
-        if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = before {
+        if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied {
             self.out.answer(call, outcome);
         }
     }
 
     /// Adds a request to the pending set, where it stays until it is executed.
     fn add_pending(&mut self, request: Request) {
-        let key = request.value().0.key();
-        let full = self.state.waiting.len() >= WAITING_MAX; // If dropped, the client retries.
-        if full || self.state.waiting.contains_key(&key) {
+        let key = request_id(&request).key();
+        let is_full = self.state.waiting.len() >= WAITING_MAX; // If dropped, the client retries.
+        if is_full || self.state.waiting.contains_key(&key) {
             return;
         }
         self.state.arrivals += 1;
@@ -81,8 +100,9 @@ impl Step<'_> {
         self.state.waiting.insert(key, waiting);
     }
 
+    /// Adds a request to the pending set, unless the store has applied it or rejects it as too old.
     pub(super) fn add_unless_executed(&mut self, request: Request) {
-        if self.state.store.known(request.value().0).is_none() {
+        if self.state.store.known(request_id(&request)).is_none() {
             self.add_pending(request);
         }
     }
@@ -90,7 +110,7 @@ impl Step<'_> {
     /// Marks a request as having a sequence number in this view.
     pub(super) fn mark_ordered(&mut self, request: &Request) {
         self.add_unless_executed(*request);
-        if let Some(waiting) = self.state.waiting.get_mut(&request.value().0.key()) {
+        if let Some(waiting) = self.state.waiting.get_mut(&request_id(request).key()) {
             waiting.ordered = true;
         }
     }
@@ -101,130 +121,157 @@ impl Step<'_> {
         if !self.state.active || !self.is_primary() {
             return;
         }
-        let mut unordered: Vec<(u64, Request)> = self
-            .state
-            .waiting
-            .values()
-            .filter(|w| !w.ordered)
-            .map(|waiting| (waiting.arrival, waiting.request))
-            .collect();
-        unordered.order_by_key(|(arrival, _)| *arrival);
-        for (_, request) in unordered {
-            let seq = self.state.given.max(self.state.low()) + 1;
+        let mut unordered: Vec<Waiting> =
+            self.state.waiting.values().filter(|waiting| !waiting.ordered).copied().collect();
+        unordered.sort_by_key(|waiting| waiting.arrival);
+
+        for waiting in unordered {
+            let last_assigned = self.state.given.max(self.state.low());
+            let seq = last_assigned + 1;
             if seq > self.high_watermark() {
                 return;
             }
-            self.state.given = seq;
-            self.out.react(Reaction::Orders { index: seq });
-            let (view, digest) = (self.state.view, Digest::of(Some(&request)));
-            let statement =
-                self.out.sign(Statement { phase: Phase::PrePrepare, view, seq, digest });
-            let order = Order { said: statement, request: Some(request) };
-            self.mark_ordered(&request);
-            self.save(Delta::Accepted(order));
-            let me = self.state.me;
-            self.store_pre_prepare(me, &order);
-            self.broadcast(&Message::PrePrepare(order));
-            self.advance(seq);
+            self.pre_prepare(seq, waiting.request);
         }
+    }
+
+    /// Assigns `seq` to a request, and persists and broadcasts the pre-prepare.
+    fn pre_prepare(&mut self, seq: u64, request: Request) {
+        self.state.given = seq;
+        self.out.react(Reaction::Orders { index: seq });
+        self.mark_ordered(&request);
+
+        let digest = Digest::of(Some(&request));
+        let statement = Statement { phase: Phase::PrePrepare, view: self.state.view, seq, digest };
+        let order = Order { said: self.out.sign(statement), request: Some(request) };
+        self.save(Delta::Accepted(order));
+        self.store_pre_prepare(self.state.me, &order);
+        self.broadcast(&Message::PrePrepare(order));
+        self.advance(seq);
     }
 
     /// Stores a pre-prepare and its request. Returns whether the pre-prepare is new.
     pub(super) fn store_pre_prepare(&mut self, primary: u16, order: &Order) -> bool {
-        let statement = order.said.value();
+        let statement = order.statement();
         let slot = self.slot(statement.seq);
-        let new = slot.put(primary, order.said);
-        if new && let Some(request) = order.request {
+        let is_new = slot.put(primary, order.said);
+        if is_new && let Some(request) = order.request {
             slot.requests.insert(statement.digest, request);
             slot.drop_unreferenced_requests();
         }
-        new
+        is_new
     }
 
     /// Handles a pre-prepare (§4.2). It must be signed by the primary, carry a client-signed
     /// request, lie between the watermarks, and be the first for its sequence number in its view.
     pub(super) fn on_pre_prepare(&mut self, from: u16, order: &Order) {
-        let statement = *order.said.value();
         let sender = Address::Node(from);
-        if order.request.as_ref().is_some_and(|request| !super::Pbft::is_signed_by_client(request))
-        {
-            return self.report_containment("client signature", sender);
-        }
-        // Reject a pre-prepare that is invalid or carries no request. The null request (a no-op)
-        // may be pre-prepared only inside a new-view message (§4.4).
-        let Some(request) = order.request.filter(|_| self.pbft.is_order(order)) else {
+        // The null request (a no-op) may be pre-prepared only inside a new-view message (§4.4).
+        let Some(request) = order.request else {
             return self.report_containment("signature", sender);
         };
-        if statement.view < self.state.view {
+        if !Pbft::is_signed_by_client(&request) {
+            return self.report_containment("client signature", sender);
+        }
+        if !self.pbft.is_order(order) {
+            return self.report_containment("signature", sender);
+        }
+
+        let Statement { view, seq, digest, .. } = *order.statement();
+        if view < self.state.view {
             return self
                 .out
-                .ignore(Reason::OldEpoch { theirs: statement.view, own: self.state.view });
+                .ignore(Reason::OldEpoch { message_epoch: view, node_epoch: self.state.view });
         }
-        if !self.in_window(statement.seq) {
-            return self.out_of_window(from, statement.seq);
+        if !self.is_in_window(seq) {
+            return self.ignore_out_of_window(from, seq);
         }
-        let primary = self.pbft.primary(statement.view);
-        if !self.store_pre_prepare(primary, order) {
-            let known = self.slot(statement.seq).order(primary, statement.view);
-            if known.is_some_and(|known| known != statement.digest) {
+
+        let primary = self.pbft.primary(view);
+        let is_new = self.store_pre_prepare(primary, order);
+        if !is_new {
+            // A second pre-prepare for this view and number is a duplicate or, if it names another
+            // request, equivocation by the primary.
+            let stored_digest = self.slot(seq).order(primary, view);
+            if stored_digest.is_some_and(|stored| stored != digest) {
                 self.out.ignore(Reason::Conflicts);
                 self.report_containment("one order a number", sender);
             }
             return self.out.ignore(Reason::Known);
         }
-        if statement.view == self.state.view {
+
+        if view == self.state.view {
             self.out.react(Reaction::AcceptsProposal);
             self.mark_ordered(&request);
-            self.accept(statement.seq);
+            self.accept(seq);
         } else {
-            self.out.react(Reaction::Keeps(Until::ItGetsThere));
+            // The pre-prepare stays stored until this replica enters its view.
+            self.out.react(Reaction::Keeps(Until::CaughtUp));
         }
     }
 
     /// Accepts the current view's pre-prepare for `seq`. A backup then broadcasts its prepare,
     /// unless it has already voted in this view or a later one (§4.2).
     pub(super) fn accept(&mut self, seq: u64) {
-        let (me, view) = (self.state.me, self.state.view);
-        let primary = self.pbft.primary(view);
-        let Some(slot) = self.state.slots.get(&seq).filter(|_| self.state.active) else { return };
-        let Some((order, digest)) = slot.accepted(primary, view) else { return };
+        if !self.state.active {
+            return;
+        }
+        let view = self.state.view;
+        let Some(slot) = self.state.slots.get(&seq) else { return };
+        let Some(order) = slot.pre_prepare(self.pbft.primary(view), view) else { return };
+
         let has_voted = |phase| {
-            slot.signed_votes.get(&(phase, me)).is_some_and(|vote| vote.value().view >= view)
+            slot.signed_by(self.state.me, phase).is_some_and(|vote| vote.value().view >= view)
         };
-        if primary != me && !has_voted(Phase::Prepare) && !has_voted(Phase::Commit) {
+        if !self.is_primary() && !has_voted(Phase::Prepare) && !has_voted(Phase::Commit) {
             self.save(Delta::Accepted(order));
+            let digest = order.statement().digest;
             self.cast_vote(Statement { phase: Phase::Prepare, view, seq, digest });
         }
         self.advance(seq);
     }
 
+    /// Accepts every stored pre-prepare of the current view.
+    pub(super) fn accept_all(&mut self) {
+        let sequence_numbers: Vec<u64> = self.state.slots.keys().copied().collect();
+        for seq in sequence_numbers {
+            self.accept(seq);
+        }
+    }
+
     /// Handles a prepare or commit. The vote is attributed to the replica that signed it, which may
     /// differ from the sender `from` (§4.2).
-    pub(super) fn on_vote(&mut self, from: Address, statement: Signed<Statement>) {
-        let Some(by) = self.pbft.signer(&statement) else {
+    pub(super) fn on_vote(&mut self, from: Address, vote: Signed<Statement>) {
+        let Some(signer) = self.pbft.signer(&vote) else {
             return self.report_containment("signature", from);
         };
-        let Statement { phase, view, seq, digest } = *statement.value();
+        let Statement { phase, view, seq, digest } = *vote.value();
+        // A pre-prepare is valid only in its own message, together with its request.
         if phase == Phase::PrePrepare {
             return self.report_containment("signature", from);
         }
-        if !self.in_window(seq) {
-            return self.out_of_window(by, seq);
+        if !self.is_in_window(seq) {
+            return self.ignore_out_of_window(signer, seq);
         }
+
         let quorum = self.pbft.quorum();
-        let ours = view == self.state.view && phase == Phase::Prepare;
         let primary = self.pbft.primary(view);
+        let is_current_prepare = view == self.state.view && phase == Phase::Prepare;
         let slot = self.slot(seq);
-        if !slot.put(by, statement) {
+        let is_new = slot.put(signer, vote);
+        if !is_new {
             return self.out.ignore(Reason::Known);
         }
-        let reaction = slot.count(statement.value(), primary, quorum);
-        let differs = ours && slot.order(primary, view).is_some_and(|order| order != digest);
-        if differs && !std::mem::replace(&mut slot.conflict_reported, true) {
+
+        let reaction = slot.reaction_to_vote(vote.value(), primary, quorum);
+        let is_conflict = is_current_prepare
+            && slot.order(primary, view).is_some_and(|proposed| proposed != digest);
+        if is_conflict && !slot.conflict_reported {
             // The prepare and the pre-prepare name different requests, so either the primary
             // equivocated or the sender is Byzantine. Report this once per sequence number.
+            slot.conflict_reported = true;
             self.report_containment("prepare quorum", from);
-            self.out.decide(DecisionKind::SeesConflictingVote(Address::Node(by)));
+            self.out.decide(DecisionKind::SeesConflictingVote(Address::Node(signer)));
         }
         self.out.react(reaction);
         self.advance(seq);
@@ -237,6 +284,8 @@ impl Step<'_> {
             return; // Every phase needs at least this many votes.
         }
         self.commit_if_prepared(seq);
+        // Decide the request once it has a quorum of commits, unless this replica's own commit must
+        // first reach its disk (see `commit_if_prepared`).
         if let Some(slot) = self.state.slots.get(&seq)
             && slot.decided.is_none()
             && slot.awaited_write.is_none()
@@ -251,36 +300,43 @@ impl Step<'_> {
     /// has assigned it this sequence number in this view, so no other request can get the number
     /// (§4.2).
     fn commit_if_prepared(&mut self, seq: u64) {
-        let (view, quorum) = (self.state.view, self.pbft.quorum());
+        if !self.state.active {
+            return;
+        }
+        let view = self.state.view;
+        let Some(slot) = self.state.slots.get(&seq) else { return };
+        let has_sent_commit =
+            slot.prepared.as_ref().is_some_and(|prepared| prepared.order.statement().view == view);
+        if has_sent_commit {
+            return;
+        }
+
         let primary = self.pbft.primary(view);
-        let Some(slot) = self.state.slots.get(&seq).filter(|_| self.state.active) else { return };
-        let already = slot.prepared.as_ref().is_some_and(|p| p.order.said.value().view == view);
-        if already {
+        let Some(order) = slot.pre_prepare(primary, view) else { return };
+        let digest = order.statement().digest;
+        let prepare = Statement { phase: Phase::Prepare, view, seq, digest };
+        // The primary's pre-prepare counts as one more prepare.
+        if slot.prepares_of_backups(prepare, primary).count() + 1 < self.pbft.quorum() {
             return;
         }
-        let Some((order, digest)) = slot.accepted(primary, view) else { return };
-        let agreed = Statement { phase: Phase::Prepare, view, seq, digest };
-        let all = || slot.phase(Phase::Prepare).filter(|(by, _)| *by != primary);
-        let prepares = || {
-            all().map(|(_, statement)| *statement).filter(|statement| *statement.value() == agreed)
-        };
-        if prepares().count() + 1 < quorum {
-            return;
-        }
-        let certificate = Arc::new(Prepared { order, prepares: prepares().collect() });
+        let prepares = slot.prepares_of_backups(prepare, primary).copied().collect();
+        let certificate = Arc::new(Prepared { order, prepares });
+
         self.slot(seq).prepared = Some(certificate.clone());
         let entry = to_log_entry(view, order.request.as_ref());
         self.out.note(ProtocolEvent::Prepared { slot: seq, entry });
         let write_id = self.out.save(Delta::Prepared(certificate));
         // A crash can still undo this commit. With f = 0, the other commits of a quorum are too few
-        // to carry the request into the next view, so the replica waits for its disk.
+        // to carry the request into the next view, so the replica waits for its disk. Replays of
+        // runs from release 0.7.0 or earlier do not wait.
         if self.pbft.faults() == 0 && !self.out.has_rules_of_0_7() {
             self.slot(seq).awaited_write = Some(write_id);
         }
         self.cast_vote(Statement { phase: Phase::Commit, view, seq, digest });
     }
 
-    /// Counts the commits of this replica that are now durable.
+    /// Handles a completed disk write by resuming the slots that were waiting for it. Slots wait
+    /// only if f = 0 (see `commit_if_prepared`).
     pub(super) fn on_saved(&mut self, write_id: WriteId) {
         if self.pbft.faults() > 0 {
             return;
@@ -288,9 +344,9 @@ impl Step<'_> {
         let is_durable =
             |slot: &Slot| slot.awaited_write.is_some_and(|awaited| awaited <= write_id);
         let slots = self.state.slots.range(self.state.executed + 1..);
-        let numbers: Vec<u64> =
+        let durable: Vec<u64> =
             slots.filter(|(_, slot)| is_durable(slot)).map(|(seq, _)| *seq).collect();
-        for seq in numbers {
+        for seq in durable {
             if let Some(slot) = self.state.slots.get_mut(&seq) {
                 slot.awaited_write = None;
                 self.advance(seq);
@@ -300,8 +356,8 @@ impl Step<'_> {
 
     /// Executes committed requests in sequence order and responds to their clients (§4.2).
     pub(super) fn execute(&mut self) {
-        while let Some(decision) = self.state.slots.get(&(self.state.executed + 1))
-            && let Some(decision) = decision.decided.clone()
+        while let Some(slot) = self.state.slots.get(&(self.state.executed + 1))
+            && let Some(decision) = slot.decided.clone()
         {
             self.state.executed += 1;
             let entry = to_log_entry(decision.view, decision.request.as_ref());
@@ -309,6 +365,7 @@ impl Step<'_> {
             if let Some(request) = decision.request {
                 self.apply(&request);
             }
+
             // Executing a request shows that the view works and that this replica has caught up, so
             // reset the view timeout and forget which peers were ahead.
             self.state.doubled = 0;
@@ -320,12 +377,12 @@ impl Step<'_> {
     }
 
     fn apply(&mut self, request: &Request) {
-        let call = request.value().0;
+        let call = request_id(request);
         let applied = self.state.store.apply(&command(request));
         self.state.waiting.remove(&call.key());
         match applied {
             Applied::Fresh(outcome) => self.out.answer(call, outcome),
-            before => self.answer_duplicate(call, before),
+            _ => self.respond_to_duplicate(call, applied),
         }
     }
 }
@@ -337,31 +394,50 @@ pub(super) fn command(request: &Request) -> Command {
 }
 
 /// Converts a request to the log entry that the property checkers (oracles) read.
-fn to_log_entry(view: u64, request: Option<&Request>) -> Entry {
-    request.map(Signed::value).map_or(Entry::no_op(view), |(call, op)| Entry::of(view, *call, *op))
+fn to_log_entry(view: u64, request: Option<&Request>) -> LogEntry {
+    match request.map(Signed::value) {
+        Some((call, op)) => LogEntry::of(view, *call, *op),
+        None => LogEntry::no_op(view),
+    }
 }
 
 impl Slot {
-    /// Counts the votes that match a new one. The primary's pre-prepare stands for its prepare.
-    fn count(&self, vote: &Statement, primary: u16, quorum: usize) -> Reaction {
-        let is_prepare = vote.phase == Phase::Prepare;
-        if is_prepare && self.order(primary, vote.view) != Some(vote.digest) {
+    /// Describes for the UI how many stored votes match a new one.
+    fn reaction_to_vote(&self, vote: &Statement, primary: u16, quorum: usize) -> Reaction {
+        if vote.phase == Phase::Commit {
+            return Reaction::counts(Counted::Commits, self.commits(*vote).count(), quorum);
+        }
+        if self.order(primary, vote.view) != Some(vote.digest) {
             return Reaction::Keeps(Until::Proposed);
         }
-        let matching = self
-            .phase(vote.phase)
-            .filter(|(by, it)| it.value() == vote && !(is_prepare && *by == primary));
-        let what = if is_prepare { Counted::Prepares } else { Counted::Commits };
-        Reaction::counts(what, matching.count() + usize::from(is_prepare), quorum)
+        // The primary's pre-prepare counts as one more prepare.
+        let prepares = self.prepares_of_backups(*vote, primary).count() + 1;
+        Reaction::counts(Counted::Prepares, prepares, quorum)
+    }
+
+    /// Iterates over the backups' prepares that equal `prepare`.
+    fn prepares_of_backups(
+        &self,
+        prepare: Statement,
+        primary: u16,
+    ) -> impl Iterator<Item = &Signed<Statement>> {
+        self.phase(Phase::Prepare)
+            .filter(move |(signer, vote)| *signer != primary && *vote.value() == prepare)
+            .map(|(_, vote)| vote)
+    }
+
+    /// Iterates over the commits that equal `commit`.
+    fn commits(&self, commit: Statement) -> impl Iterator<Item = &Signed<Statement>> {
+        self.phase(Phase::Commit).map(|(_, vote)| vote).filter(move |vote| *vote.value() == commit)
     }
 
     /// Returns the pre-prepare that the primary of `view` sent for this sequence number, with its
-    /// request and the request's digest.
-    fn accepted(&self, primary: u16, view: u64) -> Option<(Order, Digest)> {
+    /// request.
+    fn pre_prepare(&self, primary: u16, view: u64) -> Option<Order> {
         let digest = self.order(primary, view)?;
         let request = self.request(digest)?;
-        let statement = *self.signed_votes.get(&(Phase::PrePrepare, primary))?;
-        Some((Order { said: statement, request }, digest))
+        let signed = *self.signed_by(primary, Phase::PrePrepare)?;
+        Some(Order { said: signed, request })
     }
 
     /// Returns a commit certificate if a quorum sent commits for the same request in the same view.
@@ -369,36 +445,41 @@ impl Slot {
     /// decision. That is the paper's `committed` condition, which is weaker than `committed-local`
     /// (§4.2).
     fn decision(&self, seq: u64, quorum: usize) -> Option<Decision> {
-        // Find the most likely (view, digest) pair among the commits, using the Boyer-Moore
-        // majority vote algorithm. A quorum is a majority, so no other pair can have a quorum.
-        let (mut most, mut lead) = (None, 0_usize);
-        for (_, statement) in self.phase(Phase::Commit) {
-            if lead == 0 {
-                most = Some(*statement.value());
-            }
-            lead = if most == Some(*statement.value()) { lead + 1 } else { lead - 1 };
-        }
-        let Statement { view, digest, .. } = most?;
-        let same =
-            || self.phase(Phase::Commit).filter(|(_, statement)| Some(*statement.value()) == most);
-        if same().count() < quorum {
+        // A quorum is a majority, so no other commit can have a quorum.
+        let commit = self.majority_candidate()?;
+        if self.commits(commit).count() < quorum {
             return None;
         }
-        let commits = same().map(|(_, statement)| *statement).collect();
-        Some(Decision { view, seq, request: self.request(digest)?, commits })
+        let request = self.request(commit.digest)?;
+        let commits = self.commits(commit).copied().collect();
+        Some(Decision { view: commit.view, seq, request, commits })
+    }
+
+    /// Returns the only commit that may have a majority among the stored ones, using the
+    /// Boyer-Moore majority vote algorithm.
+    fn majority_candidate(&self) -> Option<Statement> {
+        let mut candidate = None;
+        let mut lead = 0_usize;
+        for (_, vote) in self.phase(Phase::Commit) {
+            if lead == 0 {
+                candidate = Some(*vote.value());
+            }
+            if candidate == Some(*vote.value()) {
+                lead += 1;
+            } else {
+                lead -= 1;
+            }
+        }
+        candidate
     }
 
     /// Drops the stored requests whose digests appear in no stored pre-prepare.
     fn drop_unreferenced_requests(&mut self) {
-        let named = |digest: &Digest| {
-            self.signed_votes.iter().any(|((phase, _), statement)| {
+        let SlotMessages { signed_votes, requests, .. } = &mut **self;
+        requests.retain(|digest, _| {
+            signed_votes.iter().any(|((phase, _), statement)| {
                 *phase == Phase::PrePrepare && statement.value().digest == *digest
             })
-        };
-        let unnamed: Vec<Digest> =
-            self.requests.keys().filter(|digest| !named(digest)).copied().collect();
-        for digest in unnamed {
-            self.requests.remove(&digest);
-        }
+        });
     }
 }

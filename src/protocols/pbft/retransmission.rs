@@ -7,8 +7,15 @@
 //!
 //! On a lossy network, nearly every sequence number lacks some vote. They must all be repaired at
 //! once: one after another, each takes an interval or more, and requests arrive faster than that.
+//!
+//! A *slot* holds the messages for one sequence number, and a *decision* is a request with a
+//! quorum's commits. `state.low()` is the last stable checkpoint, and `state.active` is false
+//! during a view change. The user can turn off the rule `RESEND_BACKLOG`, and a replica then
+//! resends its votes only while it executes nothing at all.
 
 use std::sync::Arc;
+
+use smallvec::SmallVec;
 
 use super::certificates::Decision;
 use super::event_handlers::Step;
@@ -22,14 +29,14 @@ impl Step<'_> {
     /// Returns whether the replica is waiting for something and so may have missed messages. It may
     /// be waiting for a request to commit or execute, for a view to start, or for a state transfer.
     pub(super) fn needs_retransmission(&self) -> bool {
-        let s = &*self.state;
-        !s.active
-            || !s.waiting.is_empty()
-            || s.executed < s.low()
-            || s.diverged
-            || s.behind
-            || s.ahead.len() >= self.pbft.weak()
-            || s.slots.range(s.executed + 1..).any(|(_, slot)| self.is_in_progress(slot))
+        let state = &*self.state;
+        let needs_state_transfer = state.executed < state.low() || state.diverged;
+        let may_be_lagging = state.behind || state.ahead.len() >= self.pbft.weak();
+        !state.active
+            || !state.waiting.is_empty()
+            || needs_state_transfer
+            || may_be_lagging
+            || state.unexecuted_slots().any(|slot| self.is_in_progress(slot))
     }
 
     /// Returns whether a sequence number is expected to commit: it is already decided, the current
@@ -40,141 +47,177 @@ impl Step<'_> {
         if slot.decided.is_some() || slot.order(self.pbft.primary(view), view).is_some() {
             return true;
         }
-        let newer =
+        let current_votes =
             slot.signed_votes.iter().filter(|(_, statement)| statement.value().view >= view);
-        let mut authors: smallvec::SmallVec<[u16; 16]> = newer.map(|((_, by), _)| *by).collect();
-        authors.sort_unstable();
-        authors.dedup();
-        authors.len() >= self.pbft.weak()
+        let mut signers: SmallVec<[u16; 16]> =
+            current_votes.map(|((_, signer), _)| *signer).collect();
+        signers.sort_unstable();
+        signers.dedup();
+        signers.len() >= self.pbft.weak()
     }
 
-    /// If `seq` is above the high watermark, records that replica `by` is ahead of this one. Once f
-    /// + 1 replicas are ahead, this replica knows that it is lagging.
-    pub(super) fn out_of_window(&mut self, by: u16, seq: u64) {
+    /// Ignores a message for a sequence number outside the watermarks. If it is above them, records
+    /// that replica `peer` is ahead. Once f + 1 replicas are ahead, this one knows that it lags.
+    pub(super) fn ignore_out_of_window(&mut self, peer: u16, seq: u64) {
         self.out.ignore(Reason::OutOfRange);
         if seq > self.high_watermark() {
-            self.state.ahead.insert(by);
+            self.state.ahead.insert(peer);
         }
     }
 
     /// Returns whether lost messages are holding up execution: a request has waited for a whole
     /// interval, although later sequence numbers have been decided.
     fn has_backlog(&self) -> bool {
-        let s = &*self.state;
         self.out.follows(RESEND_BACKLOG)
-            && s.waiting.values().any(|waiting| waiting.late)
-            && s.slots.range(s.executed + 1..).any(|(_, slot)| slot.decided.is_some())
+            && self.state.waiting.values().any(|waiting| waiting.late)
+            && self.state.unexecuted_slots().any(|slot| slot.decided.is_some())
     }
 
     /// Handles the retransmission timer. If nothing was executed during the interval, or there is a
     /// backlog, broadcasts this replica's status and resends its messages.
     pub(super) fn on_retransmission_timeout(&mut self) {
-        let stuck = self.state.executed == self.state.executed_then;
-        self.state.completing = false;
+        self.state.completing = false; // The timer is no longer armed.
+        let executed_when_armed = self.state.executed_then;
+        let is_stuck = self.state.executed == executed_when_armed;
         let has_backlog = self.has_backlog();
-        if stuck || has_backlog || self.state.behind || !self.state.active {
-            let status = self.status();
-            self.broadcast(&Message::Status(status));
+        if is_stuck || has_backlog || self.state.behind || !self.state.active {
+            self.broadcast(&Message::Status(self.status()));
         }
         self.state.behind = false;
+
         if !self.state.active {
-            let change = self.state.changes.get(&self.state.me).cloned();
-            if let Some(change) = change {
+            if let Some(change) = self.state.changes.get(&self.state.me).cloned() {
                 self.broadcast(&Message::ViewChange(change));
             }
         } else if has_backlog {
-            self.resend_own_messages(usize::MAX);
-        } else if stuck {
-            // There may be no quorum, so more would be wasted.
-            self.resend_own_messages(PUSHED_MAX);
+            self.resend_messages(usize::MAX);
+        } else if is_stuck {
+            // Resend only for the first few slots. A quorum may be unreachable, and further
+            // messages would then be wasted.
+            self.resend_messages(PUSHED_MAX);
         }
+
         self.forward_late_requests();
+        // A request that is still pending at the next expiry will have waited a full interval.
+        for waiting in self.state.waiting.values_mut() {
+            waiting.late = true;
+        }
     }
 
     fn status(&self) -> Status {
-        let s = &*self.state;
-        let executed = if s.diverged { 0 } else { s.executed };
-        Status { view: s.view, active: s.active, stable: s.low(), executed }
+        let state = &*self.state;
+        // A replica whose state is corrupt reports no progress, so that peers send it their state.
+        let executed = if state.diverged { 0 } else { state.executed };
+        Status { view: state.view, active: state.active, stable: state.low(), executed }
     }
 
     /// Resends this replica's pre-prepares and votes for up to `slots_max` undecided sequence
     /// numbers, and its checkpoint messages.
-    fn resend_own_messages(&mut self, slots_max: usize) {
-        let (me, view) = (self.state.me, self.state.view);
-        let mut again = Vec::new();
-        let next = self.state.slots.range(self.state.executed + 1..).map(|(_, slot)| slot);
-        for slot in next.filter(|slot| slot.decided.is_none()).take(slots_max) {
-            for (phase, by) in [Phase::PrePrepare, Phase::Prepare, Phase::Commit].map(|p| (p, me)) {
-                let statement = slot
-                    .signed_votes
-                    .get(&(phase, by))
-                    .filter(|statement| statement.value().view == view);
-                let Some(statement) = statement.copied() else { continue };
-                let request = slot.request(statement.value().digest).flatten();
-                again.push(match (phase, request) {
-                    // Do not resend the pre-prepare of a null request (a no-op). Peers get those
-                    // from the new-view message.
-                    (Phase::PrePrepare, None) => continue,
-                    (Phase::PrePrepare, request) => {
-                        Message::PrePrepare(Order { said: statement, request })
-                    }
-                    _ => Message::Vote(statement),
-                });
+    fn resend_messages(&mut self, slots_max: usize) {
+        let mut messages = Vec::new();
+        let undecided = self.state.unexecuted_slots().filter(|slot| slot.decided.is_none());
+        for slot in undecided.take(slots_max) {
+            for phase in [Phase::PrePrepare, Phase::Prepare, Phase::Commit] {
+                if let Some(message) = self.message_to_resend(slot, phase) {
+                    messages.push(message);
+                }
             }
         }
-        let marks = self.state.marks.get(&me).into_iter().flatten();
-        again.extend(marks.map(|mark| Message::Checkpoint(*mark)));
-        again.iter().for_each(|msg| self.broadcast(msg));
+        if let Some(checkpoints) = self.state.marks.get(&self.state.me) {
+            messages.extend(checkpoints.iter().copied().map(Message::Checkpoint));
+        }
+
+        for message in &messages {
+            self.broadcast(message);
+        }
+    }
+
+    /// Returns the message of `phase` that this replica has sent for a slot in the current view.
+    fn message_to_resend(&self, slot: &Slot, phase: Phase) -> Option<Message> {
+        let signed = *slot.signed_by(self.state.me, phase)?;
+        if signed.value().view != self.state.view {
+            return None;
+        }
+        if phase != Phase::PrePrepare {
+            return Some(Message::Vote(signed));
+        }
+        // Do not resend the pre-prepare of a null request (a no-op). Peers get those from the
+        // new-view message.
+        let request = slot.request(signed.value().digest).flatten()?;
+        Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
     }
 
     /// Resends to the primary the client requests that have had no sequence number for a full
     /// retransmission interval.
     fn forward_late_requests(&mut self) {
-        let passes = self.state.active && !self.is_primary();
+        if !self.state.active || self.is_primary() {
+            return;
+        }
         let primary = self.pbft.primary(self.state.view);
-        let late = self.state.waiting.values().filter(|w| passes && w.late && !w.ordered);
-        let late: Vec<_> = late.map(|waiting| waiting.request).take(RELAYED_MAX).collect();
-        for request in late {
+        let late = self.state.waiting.values().filter(|waiting| waiting.late && !waiting.ordered);
+        let requests: Vec<_> = late.map(|waiting| waiting.request).take(RELAYED_MAX).collect();
+        for request in requests {
             self.send(primary, Message::Request(request));
         }
-        self.state.waiting.values_mut().for_each(|waiting| waiting.late = true);
     }
 
     /// Handles a status message by sending what the peer is missing: the new view, the stable
     /// checkpoint and decisions.
-    pub(super) fn on_status(&mut self, from: u16, status: Status) {
+    pub(super) fn on_status(&mut self, peer: u16, status: Status) {
         self.out.react(Reaction::HelpsCatchUp);
-        let theirs = (status.view, status.active);
-        if let Some(new) =
-            self.state.new_view.clone().filter(|new| (new.value().view, true) > theirs)
-        {
-            self.send(from, Message::NewView(new));
+        self.send_missing_new_view(peer, status);
+        self.send_missing_checkpoint(peer, status);
+        self.send_missing_decisions(peer, status);
+    }
+
+    /// Sends the latest new-view message if the peer has not entered that view.
+    fn send_missing_new_view(&mut self, peer: u16, status: Status) {
+        let Some(new_view) = self.state.new_view.clone() else { return };
+        let view = new_view.value().view;
+        if status.view < view || (status.view == view && !status.active) {
+            self.send(peer, Message::NewView(new_view));
         }
-        let low = self.state.low();
-        let checkpoint =
-            self.state.checkpoints.get(&low).filter(|c| c.mark == self.state.stable.mark);
-        if let Some(checkpoint) = checkpoint
-            && (status.stable < low || status.executed < low)
-        {
-            let store = (status.executed < low).then(|| checkpoint.store.clone());
+    }
+
+    /// Sends the proof of the stable checkpoint if the peer lacks it, with the state if the peer
+    /// has not executed that far. Sends nothing unless the local snapshot matches the proof.
+    fn send_missing_checkpoint(&mut self, peer: u16, status: Status) {
+        let seq = self.state.low();
+        let Some(checkpoint) = self.state.checkpoints.get(&seq) else { return };
+        if checkpoint.mark != self.state.stable.mark {
+            return;
+        }
+        let lacks_proof = status.stable < seq;
+        let lacks_state = status.executed < seq;
+        if lacks_proof || lacks_state {
+            let store = lacks_state.then(|| checkpoint.store.clone());
             let snapshot = Snapshot { proof: self.state.stable.clone(), store };
-            self.send(from, Message::State(Arc::new(snapshot)));
+            self.send(peer, Message::State(Arc::new(snapshot)));
         }
-        let after = status.executed.max(low).saturating_add(1);
+    }
+
+    /// Sends up to `DECISIONS_MAX` decisions that the peer has not executed.
+    fn send_missing_decisions(&mut self, peer: u16, status: Status) {
+        let first_seq = status.executed.max(self.state.low()).saturating_add(1);
         // A replica stops resending its votes once it has a decision, so its peers need the
         // decisions beyond a gap too.
-        let passes_gaps = self.out.follows(RESEND_BACKLOG);
-        let slots = self.state.slots.range(after..).map(|(_, slot)| slot.decided.clone());
-        let slots = slots.take_while(|decided| passes_gaps || decided.is_some());
-        let decided: Vec<_> = slots.flatten().take(DECISIONS_MAX).collect();
-        for decision in decided {
-            self.send(from, Message::Decision(decision));
+        let skips_gaps = self.out.follows(RESEND_BACKLOG);
+        let decisions: Vec<_> = self
+            .state
+            .slots
+            .range(first_seq..)
+            .take_while(|(_, slot)| skips_gaps || slot.decided.is_some())
+            .filter_map(|(_, slot)| slot.decided.clone())
+            .take(DECISIONS_MAX)
+            .collect();
+        for decision in decisions {
+            self.send(peer, Message::Decision(decision));
         }
     }
 
     /// Handles a commit certificate from a peer.
     pub(super) fn on_decision(&mut self, from: Address, decision: Arc<Decision>) {
-        if !self.in_window(decision.seq) {
+        if !self.is_in_window(decision.seq) {
             return self.out.ignore(Reason::OutOfRange);
         }
         if !self.pbft.is_decision(&decision) {
@@ -184,6 +227,7 @@ impl Step<'_> {
         if slot.decided.is_none() {
             slot.decided = Some(decision);
             self.out.react(Reaction::CatchesUp);
+            // More decisions may be missing, so ask again at the next retransmission.
             self.state.behind = true;
             self.execute();
         } else {

@@ -1,4 +1,12 @@
 //! Persistent and volatile state of a PBFT replica.
+//!
+//! `Stable` is what the replica has on disk, and a `Delta` is one write to it. `State` is what it
+//! has in memory. In field and method names, an *order* is a pre-prepare, and a *mark* is the
+//! sequence number and digest of a checkpoint.
+//!
+//! A *slot* holds the messages for one sequence number. The *null request* is a no-op that fills a
+//! gap in the log. The type `Stable` means stable storage, whereas a *stable checkpoint* is one
+//! that a quorum has signed.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,15 +52,16 @@ impl DurableSlot {
     /// sequence number and then signed a checkpoint, it is that request.
     pub(super) fn latest_order(&self) -> Option<&Order> {
         let prepared = self.prepared.iter().map(|certificate| &certificate.order);
-        prepared.chain(&self.order).max_by_key(|order| order.said.value().view)
+        prepared.chain(&self.order).max_by_key(|order| order.statement().view)
     }
 
-    /// Stores `order`, unless it would replace an executed request. A later view can only repeat
-    /// that request.
+    /// Stores `order`, unless the slot holds a commit from the same or a later view. Such a commit
+    /// marks an executed request, which must stay on disk. An order from a later view may replace
+    /// it, because that view can only repeat the same request.
     fn accept(&mut self, order: Order) {
-        let is_final = self.order.is_some_and(|old| {
-            let old = old.said.value();
-            old.phase == Phase::Commit && old.view >= order.said.value().view
+        let is_final = self.order.is_some_and(|stored| {
+            let stored = stored.statement();
+            stored.phase == Phase::Commit && stored.view >= order.statement().view
         });
         if !is_final {
             self.order = Some(order);
@@ -103,21 +112,27 @@ impl Delta {
     /// Applies the write to `stable`.
     pub fn persist(&self, stable: &mut Stable) {
         match self {
-            Delta::Leave(view) => (stable.view, stable.waits) = (*view, true),
-            Delta::Enter(new) => {
-                (stable.view, stable.waits) = (new.value().view, false);
-                stable.new_view = Some(new.clone());
+            Delta::Leave(view) => {
+                stable.view = *view;
+                stable.waits = true;
+            }
+            Delta::Enter(new_view) => {
+                stable.view = new_view.value().view;
+                stable.waits = false;
+                stable.new_view = Some(new_view.clone());
             }
             Delta::Accepted(order) => {
-                stable.kept.entry(order.said.value().seq).or_default().accept(*order);
+                let slot = stable.kept.entry(order.statement().seq).or_default();
+                slot.accept(*order);
             }
             Delta::Prepared(certificate) => {
-                let kept = stable.kept.entry(certificate.order.said.value().seq).or_default();
-                kept.prepared = Some(certificate.clone());
+                let slot = stable.kept.entry(certificate.order.statement().seq).or_default();
+                slot.prepared = Some(certificate.clone());
             }
             Delta::Proof(proof) => stable.proof = Some(proof.clone()),
             Delta::Checkpoint(checkpoint) => {
-                stable.kept = stable.kept.split(&checkpoint.mark.seq).1;
+                let (_, later_slots) = stable.kept.split(&checkpoint.mark.seq);
+                stable.kept = later_slots;
                 stable.checkpoint = checkpoint.clone();
             }
         }
@@ -165,8 +180,13 @@ pub struct SlotMessages {
 impl Slot {
     /// Returns the digest that `primary` pre-prepared in `view`.
     pub fn order(&self, primary: u16, view: u64) -> Option<Digest> {
-        let statement = self.signed_votes.get(&(Phase::PrePrepare, primary))?.value();
+        let statement = self.signed_by(primary, Phase::PrePrepare)?.value();
         (statement.view == view).then_some(statement.digest)
+    }
+
+    /// Returns the latest message of `phase` that replica `signer` signed.
+    pub(super) fn signed_by(&self, signer: u16, phase: Phase) -> Option<&Signed<Statement>> {
+        self.signed_votes.get(&(phase, signer))
     }
 
     /// Looks up a request by digest. `Some(None)` is the null request, and `None` means unknown.
@@ -177,14 +197,14 @@ impl Slot {
         self.requests.get(&digest).copied().map(Some)
     }
 
-    /// Stores a pre-prepare, prepare or commit signed by replica `by`, and returns whether it was
+    /// Stores a pre-prepare, prepare or commit from replica `signer`, and returns whether it was
     /// stored. One message is kept per replica and phase, and only a message from a later view
     /// replaces it.
-    pub fn put(&mut self, by: u16, statement: Signed<Statement>) -> bool {
-        match self.signed_votes.entry((statement.value().phase, by)) {
-            Entry::Occupied(old) if old.get().value().view >= statement.value().view => false,
-            place => {
-                place.insert_entry(statement);
+    pub fn put(&mut self, signer: u16, statement: Signed<Statement>) -> bool {
+        match self.signed_votes.entry((statement.value().phase, signer)) {
+            Entry::Occupied(stored) if stored.get().value().view >= statement.value().view => false,
+            entry => {
+                entry.insert_entry(statement);
                 true
             }
         }
@@ -193,7 +213,7 @@ impl Slot {
     /// Iterates over the signed messages for `phase` and their signers, sorted by signer.
     pub fn phase(&self, phase: Phase) -> impl Iterator<Item = (u16, &Signed<Statement>)> {
         let range = (phase, 0)..=(phase, u16::MAX);
-        self.signed_votes.range(range).map(|((_, by), statement)| (*by, statement))
+        self.signed_votes.range(range).map(|((_, signer), statement)| (*signer, statement))
     }
 }
 
@@ -248,8 +268,8 @@ pub struct State {
     pub executed: u64,
     /// The key-value store to which committed requests are applied.
     pub store: Store,
-    /// Local snapshots, from the last stable checkpoint onward. Those beyond `executed` were rebuilt
-    /// from the log after a restart.
+    /// Local snapshots, from the last stable checkpoint onward. Those beyond `executed` were
+    /// rebuilt from the log after a restart.
     pub checkpoints: OrdMap<u64, Checkpoint>,
     /// Checkpoint messages from each replica, oldest first.
     pub marks: BTreeMap<u16, Vec<Signed<CheckpointStatement>>>,
@@ -323,6 +343,24 @@ impl State {
     /// Returns the low watermark, which is the sequence number of the last stable checkpoint.
     pub fn low(&self) -> u64 {
         self.stable.mark.seq
+    }
+
+    /// Iterates over the stored view-change messages that request `view`, sorted by signer.
+    pub(super) fn view_changes_for(
+        &self,
+        view: u64,
+    ) -> impl Iterator<Item = &Arc<Signed<ViewChange>>> {
+        self.changes.values().filter(move |change| change.value().view == view)
+    }
+
+    /// Counts the replicas that have requested the current view or a later one.
+    pub(super) fn view_change_count(&self) -> usize {
+        self.changes.values().filter(|change| change.value().view >= self.view).count()
+    }
+
+    /// Iterates over the slots after the last executed one, in sequence order.
+    pub(super) fn unexecuted_slots(&self) -> impl Iterator<Item = &Slot> {
+        self.slots.range(self.executed + 1..).map(|(_, slot)| slot)
     }
 
     /// Returns the ID of the oldest pending request, packed into an integer by `CallId::key`.

@@ -1,61 +1,73 @@
 //! Describes a PBFT replica for the UI: a short status and a detailed report.
+//!
+//! A *slot* holds the messages for one sequence number. The *watermarks* bound the sequence numbers
+//! that the replica accepts, and `state.low()`, the last stable checkpoint, is the lower one.
+//! `state.active` is false during a view change.
 
 use super::Pbft;
-use super::message::{Phase, Request};
+use super::message::{Phase, Request, request_op};
 use super::state::{Slot, State, Watch};
 use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
 impl Pbft {
-    pub(super) fn node_status(&self, s: &State) -> NodeStatus {
-        let primary = self.primary(s.view);
-        let leads = s.active && primary == s.me;
+    pub(super) fn node_status(&self, state: &State) -> NodeStatus {
+        let primary = self.primary(state.view);
+        let is_active_primary = state.active && primary == state.me;
+        let last_seq = state.slots.get_max().map_or(0, |(seq, _)| *seq);
         NodeStatus {
-            role: if leads { Role::Primary } else { Role::Backup },
-            epoch: s.view,
-            leader: s.active.then_some(Address::Node(primary)),
-            length: s.slots.get_max().map_or(s.executed, |(seq, _)| *seq).max(s.executed),
-            decided: s.executed,
+            role: if is_active_primary { Role::Primary } else { Role::Backup },
+            epoch: state.view,
+            leader: state.active.then_some(Address::Node(primary)),
+            length: last_seq.max(state.executed),
+            decided: state.executed,
         }
     }
 
-    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
-        let primary = Address::Node(self.primary(s.view));
-        let view = if s.active {
-            format!("{}, primary {primary}", s.view)
+    /// Returns the detailed report: labelled lines about the state, the last `rows` log entries and
+    /// the contents of the store.
+    pub(super) fn node_report(&self, state: &State, rows: usize) -> Report {
+        let primary = Address::Node(self.primary(state.view));
+        let view = if state.active {
+            format!("{}, primary {primary}", state.view)
         } else {
-            format!("changing to {}, primary {primary}", s.view)
+            format!("changing to {}, primary {primary}", state.view)
         };
         let mut lines = vec![
             ("view", view),
-            ("executed", format!("up to {}", s.executed)),
-            ("watermarks", format!("{} to {}", s.low(), s.low() + self.window())),
-            ("checkpoint", s.low().to_string()),
-            ("waiting for", self.describe_wait(s)),
-            ("requests", describe_pending(s)),
+            ("executed", format!("up to {}", state.executed)),
+            ("watermarks", format!("{} to {}", state.low(), state.low() + self.window())),
+            ("checkpoint", state.low().to_string()),
+            ("waiting for", self.describe_wait(state)),
+            ("requests", describe_pending(state)),
         ];
-        let asked = s.changes.values().filter(|change| change.value().view >= s.view).count();
-        if !s.active {
-            lines.push(("view changes", format!("{asked} of {} needed", self.quorum())));
+        if !state.active {
+            let count = state.view_change_count();
+            lines.push(("view changes", format!("{count} of {} needed", self.quorum())));
         }
-        if s.diverged {
+        if state.diverged {
             lines.push(("state", "differs from the quorum's".to_owned()));
         }
-        if let Some((seq, slot)) = s.slots.range(s.executed + 1..).next() {
-            lines.push(("next", self.describe_phases(s, *seq, slot)));
+        if let Some((seq, slot)) = state.slots.range(state.executed + 1..).next() {
+            lines.push(("next", self.describe_phases(state, *seq, slot)));
         }
-        let skipped = s.slots.len().saturating_sub(rows);
-        let log = s.slots.iter().skip(skipped);
-        let log = log.map(|(seq, slot)| Pbft::log_row(s, *seq, slot)).collect();
-        Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
+
+        let skipped = state.slots.len().saturating_sub(rows);
+        let last_slots = state.slots.iter().skip(skipped);
+        let log = last_slots.map(|(seq, slot)| log_row(state, *seq, slot)).collect();
+        Report {
+            glance: self.node_status(state),
+            rows: lines,
+            log,
+            store: state.store.values().collect(),
+        }
     }
 
-    fn describe_wait(&self, s: &State) -> String {
-        let timeout =
-            self.spec.view_timeout.0 << s.doubled.saturating_sub(1).min(super::DOUBLINGS_MAX);
-        let timeout = crate::sim::Span(timeout);
-        match s.watch {
-            Watch::Nothing if s.active => "nothing".to_owned(),
+    /// Says what the view timer is waiting for.
+    fn describe_wait(&self, state: &State) -> String {
+        let timeout = self.view_timeout(state);
+        match state.watch {
+            Watch::Nothing if state.active => "nothing".to_owned(),
             Watch::Nothing => "other replicas to join the view change".to_owned(),
             Watch::Request(_) => format!("its oldest request; times out after {timeout}"),
             Watch::View(view) => format!("view {view} to start; times out after {timeout}"),
@@ -64,44 +76,52 @@ impl Pbft {
 
     /// Describes how far a sequence number has progressed through the pre-prepare, prepare and
     /// commit phases.
-    fn describe_phases(&self, s: &State, seq: u64, slot: &Slot) -> String {
-        let count = |phase| {
-            slot.phase(phase).filter(|(_, statement)| statement.value().view == s.view).count()
+    ///
+    /// For example: `7 pre-prepared, prepares: 2, commits: 0`.
+    fn describe_phases(&self, state: &State, seq: u64, slot: &Slot) -> String {
+        let view = state.view;
+        let pre_prepare = match slot.order(self.primary(view), view) {
+            Some(_) => "pre-prepared",
+            None => "not pre-prepared",
         };
-        let ordered = slot.order(self.primary(s.view), s.view).is_some();
-        let (prepares, commits) = (count(Phase::Prepare), count(Phase::Commit));
-        let ordered = if ordered { "pre-prepared" } else { "not pre-prepared" };
-        format!("{seq} {ordered}, prepares: {prepares}, commits: {commits}")
-    }
-
-    fn log_row(s: &State, seq: u64, slot: &Slot) -> LogRow {
-        let order = slot.signed_votes.iter().filter(|((phase, _), _)| *phase == Phase::PrePrepare);
-        let newest =
-            order.map(|(_, statement)| statement.value()).max_by_key(|statement| statement.view);
-        let (epoch, request) = match (&slot.decided, newest) {
-            (Some(decision), _) => (decision.view, Some(decision.request)),
-            (None, Some(statement)) => (statement.view, slot.request(statement.digest)),
-            (None, None) => (s.view, None),
-        };
-        LogRow { slot: seq, epoch, text: describe_request(request), decided: seq <= s.executed }
+        let count = |phase| slot.phase(phase).filter(|(_, vote)| vote.value().view == view).count();
+        let prepares = count(Phase::Prepare);
+        let commits = count(Phase::Commit);
+        format!("{seq} {pre_prepare}, prepares: {prepares}, commits: {commits}")
     }
 }
 
-#[expect(clippy::option_option, reason = "not known, known to be null, or known")]
-fn describe_request(request: Option<Option<Request>>) -> String {
-    match request.map(|request| request.map(|request| request.value().1)) {
-        None => "unknown".to_owned(),
-        Some(None) => "null".to_owned(),
-        Some(Some(Op::Read { key })) => format!("read k{key}"),
-        Some(Some(Op::Write { key, value })) => format!("k{key} := {}", format_value(value)),
+/// Shows the decided request of a slot, or else that of its newest pre-prepare.
+fn log_row(state: &State, seq: u64, slot: &Slot) -> LogRow {
+    let row = |view, text| LogRow { slot: seq, epoch: view, text, decided: seq <= state.executed };
+    if let Some(decision) = &slot.decided {
+        return row(decision.view, describe_request(decision.request.as_ref()));
+    }
+
+    let pre_prepares = slot.phase(Phase::PrePrepare).map(|(_, signed)| signed.value());
+    let Some(newest) = pre_prepares.max_by_key(|statement| statement.view) else {
+        return row(state.view, "unknown".to_owned());
+    };
+    match slot.request(newest.digest) {
+        Some(request) => row(newest.view, describe_request(request.as_ref())),
+        None => row(newest.view, "unknown".to_owned()),
     }
 }
 
-fn describe_pending(s: &State) -> String {
-    let unordered = s.waiting.values().filter(|waiting| !waiting.ordered).count();
-    match (s.waiting.len(), unordered) {
+/// Describes a request, or the null request for `None`.
+fn describe_request(request: Option<&Request>) -> String {
+    match request.map(request_op) {
+        None => "null".to_owned(),
+        Some(Op::Read { key }) => format!("read k{key}"),
+        Some(Op::Write { key, value }) => format!("k{key} := {}", format_value(value)),
+    }
+}
+
+fn describe_pending(state: &State) -> String {
+    let unordered = state.waiting.values().filter(|waiting| !waiting.ordered).count();
+    match (state.waiting.len(), unordered) {
         (0, _) => "none pending".to_owned(),
-        (all, 0) => format!("{all} pending"),
-        (all, unordered) => format!("{all} pending, {unordered} without a sequence number"),
+        (pending, 0) => format!("{pending} pending"),
+        (pending, unordered) => format!("{pending} pending, {unordered} without a sequence number"),
     }
 }

@@ -1,4 +1,13 @@
-//! The curve of phi, as one node computes it for another.
+//! Charts the suspicion level phi against the time without a heartbeat.
+//!
+//! The curve is the one that a single *observer* computes for a single *subject*. Every node also
+//! gets a *card*, a box with its suspects and its own phi for the subject. A `Moment` is the state
+//! of the run at the time that is shown.
+//!
+//! The observer is the node that monitors, and the subject is the node that it monitors. The
+//! *silence* is the time since the subject's last heartbeat. Phi grows with the silence, and the
+//! observer suspects the subject once phi reaches a threshold. `Judge::patience` is the silence at
+//! which that happens.
 
 use super::{Detector, Peer, PhiAccrual, PhiSpec};
 use crate::protocols::common::diagram::{
@@ -6,126 +15,218 @@ use crate::protocols::common::diagram::{
 };
 use crate::protocols::common::topic::Topic;
 use crate::sim::event_and_timer_text::format_duration;
+use crate::sim::kernel::node_states::NodeStates;
 use crate::sim::{Address, ProcessState, Span};
 
-/// Formats a phi below 100. Rounds down, so that a value just below the threshold is not shown as
-/// equal to it.
-fn rounded(phi: f64) -> Option<String> {
-    let level = libm::floor(phi.max(0.0).abs() * 10.0) / 10.0;
-    (level < 100.0).then(|| format!("{level:.1}"))
-}
+/// The subjects to try last, in order.
+const DEFAULT_SUBJECTS: [u16; 2] = [2, 1];
 
-/// Finds the silence at which `phi` reaches a level, to the millisecond and up to an hour.
-fn silence_at(level: f64, phi: impl Fn(Span) -> f64) -> Span {
-    let (mut below, mut above) = (Span::ZERO, Span::secs(3_600));
-    while above - below > Span::millis(1) {
-        let middle = Span(below.0.midpoint(above.0));
-        if phi(middle) < level {
-            below = middle;
-        } else {
-            above = middle;
-        }
-    }
-    above
-}
+type States<'a> = NodeStates<'a, PhiAccrual>;
 
-/// Abbreviates a list of nodes, as in `n2+1`.
-fn first_and_count(nodes: &[Address]) -> Option<String> {
-    nodes.split_first().map(|(first, others)| match others.len() {
-        0 => first.to_string(),
-        more => format!("{first}+{more}"),
-    })
-}
-
-/// Describes the gap between heartbeats that the detector allows for.
-fn allowance(peer: &Peer, spec: &PhiSpec) -> String {
-    let mean = format_duration(Span(peer.window.mean_us() as u64));
-    match (spec.detector, spec.acceptable_pause) {
-        (Detector::Cassandra | Detector::Fixed(_), _) | (_, Span::ZERO) => mean,
-        (_, pause) => format!("{mean} plus a {} pause", format_duration(pause)),
-    }
+/// One observer's present view of one subject.
+struct Observation<'a> {
+    spec: &'a PhiSpec,
+    observer: u16,
+    subject: u16,
+    /// The observer's detector state for the subject.
+    peer: &'a Peer,
+    /// Time since the last heartbeat, by the observer's clock.
+    silence: Span,
 }
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<PhiAccrual>()?;
-    let spec = &states.protocol().spec;
-    let observers = |subject: u16| {
-        let running = moment.correct().filter(|node| moment.life(*node) == ProcessState::Up);
-        let states = &states;
-        running.filter_map(move |node| Some((node, states.state(node).peer(subject)?)))
-    };
-    let mut subjects = moment.member().into_iter().chain(moment.subject).chain([2, 1]);
-    let (subject, (observer, peer)) = subjects.find_map(|it| Some((it, observers(it).next()?)))?;
-    let silence_of = |node: u16, peer: &Peer| {
-        let ((wall, monotonic), last) = (states.clocks(node, moment.now), peer.last_heartbeat_at);
-        if spec.monotonic_clock { monotonic.since(last.monotonic) } else { wall.since(last.wall) }
-    };
-    let silence = silence_of(observer, peer);
-    let judge = spec.judge();
-    let (patience, threshold) = (judge.patience(&peer.window), spec.threshold.as_thousandths());
-    let threshold = f64::from(threshold) / 1e3;
-    let end = Span((patience.0 * 5 / 4).max(silence.0).max(POINTS));
-    let phi = |silence: Span| judge.exact(silence, &peer.window);
-    let level = rounded(phi(silence)).unwrap_or_else(|| "100 or more".to_owned());
-    let curve = Curve {
-        values: (1..=POINTS).map(|point| phi(Span(end.0 * point / POINTS))).collect(),
-        reached: (silence.0 * POINTS / end.0) as usize,
-        top: threshold * 1.5,
-        threshold: Some(threshold),
-        axis: "time without a heartbeat",
-        end,
-        marks: Vec::new(),
-        detector: Some(Detection {
-            observer: Address::Node(observer),
-            subject: Address::Node(subject),
-            timeout: patience,
-            phi: level.clone(),
-            silence,
-            levels: [1.0, 2.0, 3.0].map(|level| silence_at(level, phi)),
-        }),
-        false_value: None,
-    };
+    let observation = choose_observation(moment, &states)?;
+    let Observation { spec, observer, subject, peer, silence } = observation;
+    let timeout = spec.judge().patience(&peer.window);
 
-    let suspecting: Vec<u16> =
-        observers(subject).filter(|(_, peer)| peer.suspected).map(|(node, _)| node).collect();
-    let verdict = match &suspecting[..] {
-        _ if phi(silence) >= threshold && !peer.suspected => {
-            format!("n{observer} has not checked it yet.")
-        }
-        [] => format!("No running node suspects n{subject}."),
-        nodes => format!("{} n{subject}.", nodes_that(nodes, ["suspects", "suspect"])),
-    };
-    let expected = allowance(peer, spec);
-    let facts = |node: u16| {
-        let suspects = first_and_count(&states.state(node).suspects().collect::<Vec<_>>());
-        let phi = states.state(node).peer(subject).map(|peer| {
-            let phi = rounded(judge.exact(silence_of(node, peer), &peer.window));
-            Cell::plain(phi.unwrap_or_else(|| "100+".to_owned()))
-        });
-        let phi = Fact::new(format!("phi of n{subject}"), phi.unwrap_or_else(Cell::none));
-        vec![Fact::or_none("suspects", suspects), phi]
-    };
+    let caption = format!(
+        "Phi is {} after {} of silence; it expects {}. {}",
+        observation.phi_text(),
+        format_duration(silence),
+        observation.describe_expected_interval(),
+        describe_suspicions(moment, &states, &observation),
+    );
     Some(Diagram {
         frontier: None,
         topic: Some(Topic::Member(subject)),
         title: format!("Phi of n{subject}, as n{observer} computes it"),
-        body: Body::Curve(curve),
-        caption: format!(
-            "Phi is {level} after {} of silence; it expects {expected}. {verdict}",
-            format_duration(silence)
+        body: Body::Curve(observation.curve(timeout)),
+        caption,
+        cards: moment.cards(|node| card(moment, &states, node, subject)),
+        rule: format!(
+            "Phi reaches {} after {}.",
+            observation.threshold(),
+            format_duration(timeout)
         ),
-        cards: moment.cards(facts),
-        rule: format!("Phi reaches {threshold} after {}.", format_duration(patience)),
     })
 }
 
-/// Shows the curve of a node that is suspected, whichever node has just acted.
+/// Shows the curve of the first suspected node, by treating it as the fault's target. This is for
+/// manual mode, in which the user chooses each next event.
 pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<PhiAccrual>()?;
     let is_suspected = |subject: &u16| {
         moment
-            .correct()
-            .any(|node| states.state(node).peer(*subject).is_some_and(|it| it.suspected))
+            .correct_nodes()
+            .any(|node| states.state(node).peer(*subject).is_some_and(|peer| peer.suspected))
     };
-    diagram(&Moment { subject: moment.all().find(is_suspected), ..*moment })
+    diagram(&Moment { fault_target: moment.node_numbers().find(is_suspected), ..*moment })
+}
+
+/// Chooses the subject and the observer. The subject is the node whose heartbeats the screen is
+/// showing, or else the target of the latest fault, or else a default. A subject that no running
+/// node monitors is skipped. The observer is the first running node that monitors it.
+fn choose_observation<'a>(moment: &Moment<'_>, states: &States<'a>) -> Option<Observation<'a>> {
+    let followed_node = moment.followed_member();
+    let fault_target = moment.fault_target;
+    let mut subjects = [followed_node, fault_target].into_iter().flatten().chain(DEFAULT_SUBJECTS);
+    subjects.find_map(|subject| {
+        running_nodes(moment)
+            .find_map(|observer| Observation::of(moment, states, observer, subject))
+    })
+}
+
+fn running_nodes(moment: &Moment<'_>) -> impl Iterator<Item = u16> {
+    moment.correct_nodes().filter(|node| moment.process_state(*node) == ProcessState::Up)
+}
+
+impl<'a> Observation<'a> {
+    /// Returns `None` if the observer does not monitor the subject.
+    fn of(
+        moment: &Moment<'_>,
+        states: &States<'a>,
+        observer: u16,
+        subject: u16,
+    ) -> Option<Observation<'a>> {
+        let spec = &states.protocol().spec;
+        let peer = states.state(observer).peer(subject)?;
+        let clocks = states.clocks(observer, moment.now);
+        let silence = if spec.monotonic_clock {
+            clocks.monotonic.since(peer.last_heartbeat_at.monotonic)
+        } else {
+            clocks.wall.since(peer.last_heartbeat_at.wall)
+        };
+        Some(Observation { spec, observer, subject, peer, silence })
+    }
+
+    fn phi_after(&self, silence: Span) -> f64 {
+        self.spec.judge().exact(silence, &self.peer.window)
+    }
+
+    fn phi(&self) -> f64 {
+        self.phi_after(self.silence)
+    }
+
+    fn phi_text(&self) -> String {
+        format_phi(self.phi(), "100 or more")
+    }
+
+    fn threshold(&self) -> f64 {
+        f64::from(self.spec.threshold.as_thousandths()) / 1e3
+    }
+
+    /// Plots phi against the silence, in `POINTS` equal steps. `timeout` is the silence at which
+    /// phi reaches the threshold. The plot extends 25% beyond the timeout, or to the present if
+    /// that is later, and 50% above the threshold. `reached` is the number of points that are in
+    /// the past.
+    fn curve(&self, timeout: Span) -> Curve {
+        let end = Span((timeout.0 * 5 / 4).max(self.silence.0).max(POINTS));
+        Curve {
+            values: (1..=POINTS)
+                .map(|point| self.phi_after(Span(end.0 * point / POINTS)))
+                .collect(),
+            reached: (self.silence.0 * POINTS / end.0) as usize,
+            top: self.threshold() * 1.5,
+            threshold: Some(self.threshold()),
+            axis: "time without a heartbeat",
+            end,
+            marks: Vec::new(),
+            detector: Some(Detection {
+                observer: Address::Node(self.observer),
+                subject: Address::Node(self.subject),
+                timeout,
+                phi: self.phi_text(),
+                silence: self.silence,
+                levels: [1.0, 2.0, 3.0].map(|level| self.silence_at(level)),
+            }),
+            false_value: None,
+        }
+    }
+
+    /// Finds by bisection the silence at which phi reaches a level, to the millisecond and up to an
+    /// hour.
+    fn silence_at(&self, level: f64) -> Span {
+        let mut below = Span::ZERO;
+        let mut above = Span::secs(3_600);
+        while above - below > Span::millis(1) {
+            let middle = Span(below.0.midpoint(above.0));
+            if self.phi_after(middle) < level {
+                below = middle;
+            } else {
+                above = middle;
+            }
+        }
+        above
+    }
+
+    /// Describes the gap between heartbeats that the detector allows for.
+    fn describe_expected_interval(&self) -> String {
+        let mean = format_duration(Span(self.peer.window.mean_us() as u64));
+        let pause = self.spec.acceptable_pause;
+        let adds_pause = matches!(self.spec.detector, Detector::Normal | Detector::Akka);
+        if adds_pause && pause != Span::ZERO {
+            format!("{mean} plus a {} pause", format_duration(pause))
+        } else {
+            mean
+        }
+    }
+}
+
+/// Says which running nodes suspect the subject, or that the observer is about to.
+fn describe_suspicions(
+    moment: &Moment<'_>,
+    states: &States<'_>,
+    observation: &Observation<'_>,
+) -> String {
+    // The diagram computes phi for the present moment, but the observer acts only when it next
+    // evaluates phi. Explain why it does not suspect the subject yet.
+    if observation.phi() >= observation.threshold() && !observation.peer.suspected {
+        return format!("n{} has not checked it yet.", observation.observer);
+    }
+    let subject = observation.subject;
+    let suspecting: Vec<u16> = running_nodes(moment)
+        .filter(|node| states.state(*node).peer(subject).is_some_and(|peer| peer.suspected))
+        .collect();
+    if suspecting.is_empty() {
+        format!("No running node suspects n{subject}.")
+    } else {
+        format!("{} n{subject}.", nodes_that(&suspecting, ["suspects", "suspect"]))
+    }
+}
+
+fn card(moment: &Moment<'_>, states: &States<'_>, node: u16, subject: u16) -> Vec<Fact> {
+    let suspects: Vec<Address> = states.state(node).suspects().collect();
+    let phi = match Observation::of(moment, states, node, subject) {
+        Some(observation) => Cell::plain(format_phi(observation.phi(), "100+")),
+        None => Cell::none(),
+    };
+    vec![
+        Fact::or_none("suspects", abbreviate(&suspects)),
+        Fact::new(format!("phi of n{subject}"), phi),
+    ]
+}
+
+/// Abbreviates a list of nodes to the first and the number of others, as in `n2+1`.
+fn abbreviate(nodes: &[Address]) -> Option<String> {
+    let (first, others) = nodes.split_first()?;
+    Some(if others.is_empty() { first.to_string() } else { format!("{first}+{}", others.len()) })
+}
+
+/// Formats a phi below 100, and returns `overflow_text` for any other. Rounds down, so that a value
+/// just below the threshold is not shown as equal to it.
+fn format_phi(phi: f64, overflow_text: &str) -> String {
+    // `abs` turns a negative zero, which would print as `-0.0`, into zero.
+    let rounded = libm::floor(phi.max(0.0).abs() * 10.0) / 10.0;
+    if rounded < 100.0 { format!("{rounded:.1}") } else { overflow_text.to_owned() }
 }

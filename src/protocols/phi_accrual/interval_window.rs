@@ -1,4 +1,6 @@
 //! A sliding window of heartbeat inter-arrival times, in microseconds, with running sums.
+//!
+//! The failure detector computes its suspicion level φ from their mean and standard deviation.
 
 use crate::sim::Span;
 use crate::sim::collections::ChunkedList;
@@ -25,13 +27,13 @@ impl Window {
         window
     }
 
-    /// Adds an interval, and evicts the oldest ones beyond a capacity of `most`.
-    pub fn push(&mut self, interval: Span, most: u16) {
+    /// Adds an interval, and evicts the oldest ones beyond `capacity`.
+    pub fn push(&mut self, interval: Span, capacity: u16) {
         let interval = interval.min(INTERVAL_MAX).0;
         self.intervals.push(interval);
         self.sum += interval;
-        self.sum_of_squares += u128::from(interval) * u128::from(interval);
-        while self.intervals.len() > usize::from(most.max(1)) {
+        self.sum_of_squares += square(interval);
+        while self.intervals.len() > usize::from(capacity.max(1)) {
             self.evict_oldest();
         }
     }
@@ -39,7 +41,7 @@ impl Window {
     fn evict_oldest(&mut self) {
         if let Some(oldest) = self.intervals.pop_front() {
             self.sum -= oldest;
-            self.sum_of_squares -= u128::from(oldest) * u128::from(oldest);
+            self.sum_of_squares -= square(oldest);
         }
     }
 
@@ -62,11 +64,11 @@ impl Window {
         if count == 0 {
             return 0.0;
         }
-        // Compute the variance with integers, so that it is exactly zero if all intervals are
-        // equal.
+        // The variance is (n·Σx² − (Σx)²) / n². Compute the numerator with integers, so that it is
+        // exactly zero if all intervals are equal.
         let sum = u128::from(self.sum);
-        let spread = (count * self.sum_of_squares).saturating_sub(sum * sum);
-        libm::sqrt(spread as f64) / count as f64
+        let scaled_variance = (count * self.sum_of_squares).saturating_sub(sum * sum);
+        libm::sqrt(scaled_variance as f64) / count as f64
     }
 
     /// Simulates memory corruption: flips one bit of one stored interval and updates the running
@@ -76,15 +78,19 @@ impl Window {
         if count == 0 {
             return false;
         }
-        let place = (bit / 32 % count) as usize;
-        let was = self.intervals[place];
-        let is = (was ^ 1 << (bit % 32)).min(INTERVAL_MAX.0);
-        self.intervals[place] = is;
-        self.sum = self.sum - was + is;
-        let squared = |interval: u64| u128::from(interval) * u128::from(interval);
-        self.sum_of_squares = self.sum_of_squares - squared(was) + squared(is);
+        // `bit` selects both the interval and one of its low 32 bits.
+        let index = (bit / 32 % count) as usize;
+        let old = self.intervals[index];
+        let new = (old ^ (1 << (bit % 32))).min(INTERVAL_MAX.0);
+        self.intervals[index] = new;
+        self.sum = self.sum - old + new;
+        self.sum_of_squares = self.sum_of_squares - square(old) + square(new);
         true
     }
+}
+
+fn square(interval: u64) -> u128 {
+    u128::from(interval) * u128::from(interval)
 }
 
 #[cfg(test)]

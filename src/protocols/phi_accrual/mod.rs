@@ -6,11 +6,13 @@
 //!
 //! | file | concern |
 //! |---|---|
+//! | `event_handlers.rs` | sending and receiving heartbeats, and suspecting peers |
 //! | `interval_window.rs` | observed heartbeat intervals |
 //! | `sampling.rs` | which heartbeats count, and which intervals are recorded |
 //! | `local_pause.rs` | Cassandra's guard against the observer's own pause |
 //! | `suspicion_level.rs` | the suspicion level, computed from those intervals |
 //! | `kv_service.rs` | the service that a node runs alongside the detector |
+//! | `diagram.rs` | the chart of φ |
 //! | `status_report.rs` | the state that a node reports for inspection |
 //!
 //! # The problem
@@ -69,6 +71,7 @@
 //! `monotonic_clock` off, the detector reads the wall clock.
 
 mod diagram;
+mod event_handlers;
 pub(crate) mod facts;
 mod interval_window;
 mod kv_service;
@@ -83,7 +86,6 @@ use imbl::OrdMap;
 pub use interval_window::{INTERVAL_MAX, Window};
 pub use kv_service::KEYS_MAX;
 use local_pause::{LOCAL_PAUSE_MAX, LocalPause};
-use sampling::Arrival;
 use serde::{Deserialize, Serialize};
 pub use suspicion_level::{Detector, Judge, Level};
 
@@ -92,13 +94,14 @@ use crate::protocols::message_facts::Label;
 use crate::sim::time::SpanRange;
 use crate::sim::{
     Address, ByzantineSigner, Event, Flip, Instant, LieKind, MessageClass, MessageKind,
-    MessageSummary, NodeStatus, Outbox, Protocol, ProtocolEvent, Reaction, Reason, Report, Role,
-    Span, Terminology, TimerKind,
+    MessageSummary, NodeStatus, Outbox, Protocol, ProtocolEvent, Report, Role, Span, Terminology,
+    TimerKind,
 };
-use crate::sim::{Awaited, DecisionKind};
 
 /// Maximum number of intervals in a window.
 pub const WINDOW_MAX: u16 = 10_000;
+/// What a Byzantine node adds to a heartbeat's sequence number.
+const FORGED_NUMBER_OFFSET: u64 = 1 << 32;
 
 pub static HEARTBEAT: MessageKind = MessageKind {
     name: "Heartbeat",
@@ -197,15 +200,17 @@ impl PhiSpec {
             super::check_timer("detector", timeout)?;
         }
         check_range("window", u64::from(self.window), 1..=u64::from(WINDOW_MAX))?;
+
         let allowances =
             [("min_deviation", self.min_deviation), ("acceptable_pause", self.acceptable_pause)];
-        for (field, found) in allowances {
-            if found > TIMER_MAX {
-                let message = format!("`{found}` is out of range");
+        for (field, duration) in allowances {
+            if duration > TIMER_MAX {
+                let message = format!("`{duration}` is out of range");
                 let expected = format!("a duration of at most {TIMER_MAX}");
                 return Err(InvalidSetting { field, message, expected });
             }
         }
+
         let mut seen = std::collections::BTreeSet::new();
         for monitor in &self.monitors {
             let is_node = monitor.node().is_some_and(|node| node <= nodes);
@@ -233,15 +238,23 @@ impl PhiSpec {
         self.monitors.is_empty() || self.monitors.contains(&node)
     }
 
+    /// Returns `Member` for a node that monitors its peers, and `Participant` for one that is only
+    /// monitored. The UI shows these as "observer" and "monitored".
+    fn role_of(&self, node: Address) -> Role {
+        if self.watches(node) { Role::Member } else { Role::Participant }
+    }
+
     /// Returns the initial estimate of the heartbeat interval: the midpoint of the configured
     /// `heartbeat` range.
     fn expected_interval(&self) -> Span {
-        let (low, high) = (*self.heartbeat.0.start(), *self.heartbeat.0.end());
-        Span(low.0 + (high - low).0 / 2)
+        let shortest = *self.heartbeat.0.start();
+        let longest = *self.heartbeat.0.end();
+        Span(shortest.0 + (longest - shortest).0 / 2)
     }
 
-    /// Returns how long the detector waits on purpose before it suspects a crashed peer. The wait
-    /// is longest at first, and gets shorter with each regular heartbeat.
+    /// Returns the silence after which a newly started detector suspects a peer. This timeout gets
+    /// shorter with each regular heartbeat. For Cassandra, it is at least the grace period after a
+    /// local pause.
     pub(crate) fn initial_wait(&self) -> Span {
         if self.detector == Detector::Cassandra {
             return self.judge().patience(&self.first_cassandra_window()).max(LOCAL_PAUSE_MAX);
@@ -333,9 +346,14 @@ impl State {
 
     /// Returns the suspected peers.
     pub fn suspects(&self) -> impl Iterator<Item = Address> + '_ {
-        let peers = (1..).zip(&self.peers);
-        let suspected = |peer: &Option<Peer>| peer.as_ref().is_some_and(|peer| peer.suspected);
-        peers.filter(move |(_, peer)| suspected(peer)).map(|(node, _)| Address::Node(node))
+        self.monitored_peers()
+            .filter(|(_, peer)| peer.suspected)
+            .map(|(node, _)| Address::Node(node))
+    }
+
+    /// Lists the peers that this node monitors, with their node numbers.
+    fn monitored_peers(&self) -> impl Iterator<Item = (u16, &Peer)> {
+        (1..).zip(&self.peers).filter_map(|(node, peer)| Some((node, peer.as_ref()?)))
     }
 }
 
@@ -344,95 +362,6 @@ impl PhiAccrual {
     pub fn new(nodes: u16, spec: PhiSpec) -> PhiAccrual {
         assert!(nodes > 0, "a cluster has at least one node");
         PhiAccrual { nodes, spec }
-    }
-
-    /// Sends a heartbeat to every monitor.
-    fn send_heartbeat(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
-        state.last_sent.number += 1;
-        for node in (1..=self.nodes).filter(|node| *node != state.me) {
-            if self.spec.watches(Address::Node(node)) {
-                out.send(Address::Node(node), state.last_sent);
-            }
-        }
-        out.arm(Timer::Beat, self.spec.heartbeat.0.clone());
-    }
-
-    /// Recomputes the suspicion level φ of every peer, and schedules the next poll. Polling lets
-    /// the detector react to a clock jump before a peer's silence timer fires.
-    fn poll_peers(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
-        out.arm(Timer::Look, self.spec.look..=self.spec.look);
-        for node in 1..=self.nodes {
-            self.evaluate_peer(state, node, out);
-        }
-    }
-
-    /// Handles a heartbeat: records the inter-arrival time and clears any suspicion.
-    fn on_heartbeat(
-        &self,
-        state: &mut State,
-        from: u16,
-        beat: Heartbeat,
-        out: &mut Outbox<PhiAccrual>,
-    ) {
-        let Some(Some(peer)) = state.peers.get_mut(usize::from(from) - 1) else { return };
-        let arrival = Arrival::of(beat, peer.last_heartbeat);
-        if arrival == Arrival::Stale {
-            return out.ignore(Reason::Known);
-        }
-        out.react(Reaction::NotesHeartbeat);
-        let interval = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
-        if arrival == Arrival::Next {
-            self.spec.sample(peer, interval);
-        } else if self.spec.detector == Detector::Cassandra && !out.has_rules_of_0_7() {
-            self.spec.sample_cassandra_boot(peer, interval);
-        }
-        (peer.last_heartbeat, peer.last_heartbeat_at, peer.level) =
-            (Some(beat), ClockReading::now(out), Level::default());
-        if std::mem::take(&mut peer.suspected) {
-            out.note(ProtocolEvent::Trusts(Address::Node(from)));
-        }
-        let timeout = self.spec.judge().patience(&peer.window).max(Span(1));
-        out.arm(Timer::Silence(from), timeout..=timeout);
-    }
-
-    /// Recomputes φ for a peer and emits an event if its suspected status changes.
-    fn evaluate_peer(&self, state: &mut State, node: u16, out: &mut Outbox<PhiAccrual>) {
-        let Some(Some(peer)) = state.peers.get_mut(usize::from(node) - 1) else { return };
-        let judge = self.spec.judge();
-        let silence = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
-        peer.level = judge.level(silence, &peer.window);
-        if self.spec.detector == Detector::Cassandra {
-            state.local_pause.note_evaluation(out.monotonic(), self.spec.look);
-        }
-        let may_suspect =
-            peer.suspected || state.local_pause.grace_left(out.monotonic()) == Span::ZERO;
-        let suspected = may_suspect && judge.suspects(silence, &peer.window);
-        let was = std::mem::replace(&mut peer.suspected, suspected);
-        let about = Address::Node(node);
-        match (was, suspected) {
-            (false, true) => {
-                out.note(ProtocolEvent::Suspects(about));
-                out.decide(match self.spec.detector {
-                    Detector::Fixed(_) => DecisionKind::timeout(Awaited::Heartbeat, about),
-                    _ => DecisionKind::PhiExceeded(about),
-                });
-                out.disarm(Timer::Silence(node));
-            }
-            (true, false) => out.note(ProtocolEvent::Trusts(about)),
-            _ => {}
-        }
-    }
-
-    /// Handles the timer that fires when a silent peer is due to be suspected. If it is still too
-    /// early (because the clock was set back, or after a local pause), rearms the timer for the
-    /// remaining time.
-    fn on_silence_timeout(&self, state: &mut State, node: u16, out: &mut Outbox<PhiAccrual>) {
-        self.evaluate_peer(state, node, out);
-        let Some(peer) = state.peer(node).filter(|peer| !peer.suspected) else { return };
-        let silence = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
-        let rest = self.spec.judge().patience(&peer.window) - silence;
-        let rest = rest.max(state.local_pause.grace_left(out.monotonic())).max(Span(1));
-        out.arm(Timer::Silence(node), rest..=rest);
     }
 }
 
@@ -444,35 +373,20 @@ impl Protocol for PhiAccrual {
     type Delta = ();
 
     fn boot(&self, me: Address, _: Option<&()>, out: &mut Outbox<PhiAccrual>) -> State {
-        let number = me.node().expect("only members of the cluster run the protocol");
-        let watches = self.spec.watches(me);
-        let role = if watches { Role::Member } else { Role::Participant };
-        out.note(ProtocolEvent::Role { role, epoch: 0 });
+        let my_number = me.node().expect("only members of the cluster run the protocol");
+        out.note(ProtocolEvent::Role { role: self.spec.role_of(me), epoch: 0 });
         // Send the first heartbeat at a random point in the first interval, so that nodes do not
         // all send at the same time.
         out.arm(Timer::Beat, Span(1)..=*self.spec.heartbeat.0.end());
-        if watches {
-            out.arm(Timer::Look, self.spec.look..=self.spec.look);
+
+        let peers = self.start_monitoring(my_number, out);
+        State {
+            me: my_number,
+            last_sent: Heartbeat { number: 0, life: out.monotonic().0 },
+            peers,
+            local_pause: LocalPause::new(out.monotonic()),
+            store: OrdMap::new(),
         }
-        let peer = Peer {
-            window: Window::expecting(self.spec.expected_interval()),
-            last_heartbeat_at: ClockReading::now(out),
-            last_heartbeat: None,
-            level: Level::default(),
-            suspected: false,
-        };
-        let timeout = self.spec.judge().patience(&peer.window).max(Span(1));
-        let watch = |node: u16| {
-            let is_monitored = watches && node != number;
-            if is_monitored {
-                out.arm(Timer::Silence(node), timeout..=timeout);
-            }
-            is_monitored.then(|| peer.clone())
-        };
-        let peers = (1..=self.nodes).map(watch).collect();
-        let last_sent = Heartbeat { number: 0, life: out.monotonic().0 };
-        let local_pause = LocalPause::new(out.monotonic());
-        State { me: number, last_sent, peers, local_pause, store: OrdMap::new() }
     }
 
     fn step(&self, state: &mut State, event: Event<PhiAccrual>, out: &mut Outbox<PhiAccrual>) {
@@ -495,24 +409,24 @@ impl Protocol for PhiAccrual {
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
         let spec = &self.spec;
-        let longest = self.spec.longest_cassandra_interval().0 as f64;
-        state.peers.iter().flatten().find_map(|Peer { window, level, suspected, .. }| {
+        let longest_interval = spec.longest_cassandra_interval().0 as f64;
+        for Peer { window, level, suspected, .. } in state.peers.iter().flatten() {
+            // A window starts with two samples, even if its configured size is one.
             if window.is_empty() || window.len() > usize::from(spec.window.max(2)) {
-                Some("a window is neither empty nor too long")
-            } else if spec.detector == Detector::Cassandra && window.mean_us() > longest {
-                Some("Cassandra's mean is at most its maximum interval")
-            } else if *suspected && *level < spec.threshold {
-                Some("a suspected peer's phi has reached the threshold")
-            } else {
-                None
+                return Some("a window is neither empty nor too long");
             }
-        })
+            if spec.detector == Detector::Cassandra && window.mean_us() > longest_interval {
+                return Some("Cassandra's mean is at most its maximum interval");
+            }
+            if *suspected && *level < spec.threshold {
+                return Some("a suspected peer's phi has reached the threshold");
+            }
+        }
+        None
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        let watches = self.spec.watches(Address::Node(state.me));
-        let role = if watches { Role::Member } else { Role::Participant };
-        NodeStatus { role, ..NodeStatus::default() }
+        NodeStatus { role: self.spec.role_of(Address::Node(state.me)), ..NodeStatus::default() }
     }
 
     fn report(&self, state: &State, _: usize) -> Report {
@@ -535,9 +449,9 @@ impl Protocol for PhiAccrual {
         vec![("monotonic_clock", &mut self.spec.monotonic_clock)]
     }
 
-    /// Forges a heartbeat. `LieKind::Denial` changes the incarnation, so that the receiver assumes
-    /// a restart and does not record the interval. `LieKind::Value` raises the sequence number, so
-    /// that later genuine heartbeats are discarded as stale.
+    /// Forges a heartbeat. `LieKind::Denial` changes the boot ID (`life`), so that the receiver
+    /// assumes a restart. `LieKind::Value` raises the sequence number, so that later genuine
+    /// heartbeats are discarded as stale.
     fn forge(
         &self,
         _: &State,
@@ -548,12 +462,14 @@ impl Protocol for PhiAccrual {
         match signer.lie_kind() {
             LieKind::Denial => Some(Heartbeat { life: !msg.life, ..*msg }),
             LieKind::Value => {
-                Some(Heartbeat { number: msg.number.saturating_add(1 << 32), ..*msg })
+                Some(Heartbeat { number: msg.number.saturating_add(FORGED_NUMBER_OFFSET), ..*msg })
             }
             LieKind::Contrary => None,
         }
     }
 
+    /// Flips one of the low 32 bits of a heartbeat's sequence number, or of an interval in one
+    /// peer's window. `bit` also selects the peer. Nothing is stored on disk.
     fn flip(what: Flip<'_, PhiAccrual>, bit: u64) -> bool {
         match what {
             Flip::Msg(beat) => {
@@ -561,10 +477,10 @@ impl Protocol for PhiAccrual {
                 true
             }
             Flip::State(state) => {
-                let watched: Vec<&mut Peer> = state.peers.iter_mut().flatten().collect();
-                let count = watched.len().max(1) as u64;
-                let peer = watched.into_iter().nth((bit / 64 % count) as usize);
-                peer.is_some_and(|peer| peer.window.flip_bit(bit))
+                let count = state.monitored_peers().count().max(1) as u64;
+                let index = (bit / 64 % count) as usize;
+                let Some(peer) = state.peers.iter_mut().flatten().nth(index) else { return false };
+                peer.window.flip_bit(bit)
             }
             Flip::Stable(()) => false,
         }

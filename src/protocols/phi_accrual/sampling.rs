@@ -2,18 +2,24 @@
 //!
 //! The rules follow Akka's `PhiAccrualFailureDetector.heartbeat`, and Cassandra's
 //! `ArrivalWindow.add` and `Gossiper.notifyFailureDetector`.
+//!
+//! A detector keeps a `Window` of recent intervals for each peer, and judges the peer's silence
+//! against them. Recording an interval is called *sampling* it. A heartbeat carries a *boot id*
+//! (`life`), which is the time at which its sender last started.
 
 use super::{Detector, Heartbeat, Peer, PhiSpec, Window};
 use crate::sim::Span;
 
-/// Two genuine boot ids are never further apart than this. A forged one is therefore not taken for
-/// a later boot, which would make every genuine heartbeat look old.
+/// The greatest distance between two genuine boot ids. If the last accepted id is further ahead of
+/// a new heartbeat's, it was forged. The new heartbeat then counts as a restart. Otherwise, one
+/// forged id would make every genuine heartbeat look stale.
 const BOOT_DISTANCE_MAX: Span = Span::secs(365 * 24 * 3_600);
 
 /// How a heartbeat relates to the last one that was accepted from its sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Arrival {
     First,
+    /// A later heartbeat from the same boot.
     Next,
     AfterRestart,
     /// A duplicate, or a heartbeat that a later one has overtaken.
@@ -23,6 +29,8 @@ pub(super) enum Arrival {
 impl Arrival {
     pub fn of(beat: Heartbeat, last: Option<Heartbeat>) -> Arrival {
         let Some(last) = last else { return Arrival::First };
+        // The difference is 0 for the same boot, positive for an earlier boot, and `None` for a
+        // later boot.
         match last.life.checked_sub(beat.life) {
             Some(0) if beat.number > last.number => Arrival::Next,
             Some(distance) if distance <= BOOT_DISTANCE_MAX.0 => Arrival::Stale,
@@ -37,7 +45,8 @@ impl PhiSpec {
         self.expected_interval() + self.expected_interval()
     }
 
-    /// Returns Cassandra's window after a peer's first heartbeat. It errs on the long side.
+    /// Returns Cassandra's window after a peer's first heartbeat. Its one sample is twice the
+    /// expected interval, so the detector is slow to suspect at first.
     pub(super) fn first_cassandra_window(&self) -> Window {
         let mut window = Window::default();
         window.push(self.longest_cassandra_interval(), self.window);
@@ -57,8 +66,9 @@ impl PhiSpec {
         }
     }
 
-    /// Handles the first heartbeat of a peer's boot as Cassandra does: it starts a new window,
-    /// unless the peer has restarted unnoticed.
+    /// Handles the first heartbeat of a peer's boot as Cassandra does. A new or suspected peer gets
+    /// a new window. If the peer restarted without being suspected, the interval is sampled as
+    /// usual.
     pub(super) fn sample_cassandra_boot(&self, peer: &mut Peer, interval: Span) {
         if peer.last_heartbeat.is_none() || peer.suspected {
             peer.window = self.first_cassandra_window();

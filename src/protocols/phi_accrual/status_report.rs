@@ -1,7 +1,7 @@
 //! Builds a node's detailed report for the UI: detector settings, suspected peers and per-peer
 //! statistics.
 
-use super::{PhiAccrual, State};
+use super::{Peer, PhiAccrual, State};
 use crate::sim::{Address, Protocol, Report};
 
 /// Maximum number of peers listed in a node's detailed report.
@@ -15,20 +15,32 @@ impl PhiAccrual {
             ("threshold", format!("φ = {}", spec.threshold)),
             ("clock", if spec.monotonic_clock { "monotonic" } else { "wall clock" }.to_owned()),
         ];
-        let suspects: Vec<String> = state.suspects().map(|who| who.to_string()).collect();
+        let suspects: Vec<String> = state.suspects().map(|node| node.to_string()).collect();
         let no_suspects = suspects.is_empty();
         rows.push(("suspects", if no_suspects { "none".to_owned() } else { suspects.join(" ") }));
-        let peers = (1..).zip(&state.peers).filter_map(|(node, peer)| Some((node, peer.as_ref()?)));
-        for (node, peer) in peers.take(PEERS_LISTED) {
-            let ms = |us: f64| libm::round(us / 1e3) as u64;
-            let (mean, deviation) = (ms(peer.window.mean_us()), ms(peer.window.deviation_us()));
-            let (node, level) = (Address::Node(node), peer.level);
-            let timeout = spec.judge().patience(&peer.window).0 / 1_000;
-            let text =
-                format!("{node} φ {level}, every {mean}ms ±{deviation}ms, timeout {timeout}ms");
-            rows.push(("peer", text));
+        for (node, peer) in state.monitored_peers().take(PEERS_LISTED) {
+            rows.push(("peer", self.describe_peer(Address::Node(node), peer)));
         }
+
         let store = state.store.iter().map(|(key, value)| (*key, *value)).collect();
         Report { glance: self.glance(state), rows, log: Vec::new(), store }
     }
+
+    /// Formats a peer's suspicion level φ, the mean and standard deviation of its heartbeat
+    /// intervals, and the silence after which it is suspected (`patience`):
+    ///
+    /// ```text
+    /// n2 φ 0.000, every 1000ms ±0ms, timeout 4522ms
+    /// ```
+    fn describe_peer(&self, node: Address, peer: &Peer) -> String {
+        let level = peer.level;
+        let mean = rounded_millis(peer.window.mean_us());
+        let deviation = rounded_millis(peer.window.deviation_us());
+        let timeout = self.spec.judge().patience(&peer.window).0 / 1_000;
+        format!("{node} φ {level}, every {mean}ms ±{deviation}ms, timeout {timeout}ms")
+    }
+}
+
+fn rounded_millis(micros: f64) -> u64 {
+    libm::round(micros / 1e3) as u64
 }

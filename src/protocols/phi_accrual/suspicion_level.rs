@@ -2,6 +2,11 @@
 //!
 //! Simulated nodes otherwise avoid floating point. All inexact functions come from `libm`, so that
 //! runs are identical on every machine, and levels are rounded to whole thousandths.
+//!
+//! φ is −log₁₀ of the probability that a live peer stays silent for as long as this one has. A
+//! `Judge` computes it from the silence and a `Window` of recent heartbeat intervals: `exact` as a
+//! float, `level` in thousandths, and `suspects` as a comparison with the threshold. `patience` is
+//! the inverse: the silence at which φ reaches the threshold.
 
 use std::fmt;
 
@@ -62,8 +67,8 @@ impl<'de> Deserialize<'de> for Level {
         if (0.001..=1_000.0).contains(&level) {
             return Ok(Level(libm::round(level * 1e3) as u32));
         }
-        let wrong = format!("`{level}` isn't a threshold; expected a number from 0.001 to 1000");
-        Err(de::Error::custom(wrong))
+        let message = format!("`{level}` isn't a threshold; expected a number from 0.001 to 1000");
+        Err(de::Error::custom(message))
     }
 }
 
@@ -118,6 +123,8 @@ const SILENCE_MAX: Span = Span::secs(24 * 3_600);
 /// Maximum number of iterations of the secant method, which `estimate_timeout` uses to estimate
 /// when φ reaches the threshold.
 const SECANT_ITERATIONS_MAX: usize = 8;
+/// The secant method stops after a step of fewer microseconds than this.
+const SECANT_TOLERANCE_US: f64 = 100.0;
 
 impl Judge {
     /// Returns the unrounded φ after `silence` without a heartbeat.
@@ -156,13 +163,23 @@ impl Judge {
         // bounds until they enclose the answer, then bisect. A poor estimate only makes the search
         // slower.
         let guess = self.estimate_timeout(window).min(SILENCE_MAX.0);
-        let (mut low, mut high, mut reach) = (guess, guess, 1);
+        let mut low = guess;
+        let mut high = guess;
+        let mut step = 1;
+        // If the guess is too long, move the bounds down in growing steps.
         while low > 0 && self.suspects(Span(low - 1), window) {
-            (low, high, reach) = (low.saturating_sub(reach), low - 1, reach * 4);
+            high = low - 1;
+            low = low.saturating_sub(step);
+            step *= 4;
         }
+        // If the guess is too short, move the bounds up instead. `high < guess` means that they
+        // have moved down, and then `high` already causes suspicion.
         while high >= guess && !self.suspects(Span(high), window) {
-            (low, high, reach) = (high + 1, (high + reach).min(SILENCE_MAX.0), reach * 4);
+            low = high + 1;
+            high = (high + step).min(SILENCE_MAX.0);
+            step *= 4;
         }
+
         while low < high {
             let middle = low + (high - low) / 2;
             if self.suspects(Span(middle), window) {
@@ -177,20 +194,25 @@ impl Judge {
     /// Estimates how many microseconds without a heartbeat it takes for φ to reach the threshold.
     /// Uses the secant method on √φ, which grows almost linearly with that time.
     fn estimate_timeout(&self, window: &Window) -> u64 {
-        let root = libm::sqrt(f64::from(self.threshold.0) / 1e3);
-        let off = |silence: f64| libm::sqrt(self.exact(Span(silence as u64), window)) - root;
-        let expected = window.mean_us() + self.pause.0 as f64;
-        let deviation = window.deviation_us().max(self.deviation_min.0 as f64);
-        let mut before = expected + deviation * root;
-        let (mut was_off, mut guess) = (off(before), before + deviation * root + 1.0);
+        let target = libm::sqrt(f64::from(self.threshold.0) / 1e3);
+        let error_at = |silence: f64| libm::sqrt(self.exact(Span(silence as u64), window)) - target;
+        let deviation = self.deviation_us(window);
+
+        // Start from two guesses, about √Φ and 2√Φ standard deviations above the expected interval.
+        // The extra microsecond keeps them apart if the deviation is zero.
+        let mut previous_guess = self.expected_interval_us(window) + deviation * target;
+        let mut previous_error = error_at(previous_guess);
+        let mut guess = previous_guess + deviation * target + 1.0;
         for _ in 0..SECANT_ITERATIONS_MAX {
-            let is_off = off(guess);
-            let step = is_off * (guess - before) / (is_off - was_off);
+            let error = error_at(guess);
+            let step = error * (guess - previous_guess) / (error - previous_error);
             if !step.is_finite() {
                 break;
             }
-            (before, was_off, guess) = (guess, is_off, guess - step);
-            if step.abs() < 100.0 {
+            previous_guess = guess;
+            previous_error = error;
+            guess -= step;
+            if step.abs() < SECANT_TOLERANCE_US {
                 break;
             }
         }
@@ -200,15 +222,24 @@ impl Judge {
     /// Returns the z-score of `silence_us`, the time since the last heartbeat: the number of
     /// standard deviations by which it exceeds the expected interval.
     fn z_score(&self, silence_us: f64, window: &Window) -> f64 {
-        let beyond = silence_us - (window.mean_us() + self.pause.0 as f64);
-        let deviation = window.deviation_us().max(self.deviation_min.0 as f64);
-        match (deviation > 0.0, beyond > 0.0) {
-            (true, _) => beyond / deviation,
-            // The heartbeat intervals have no variance, so any delay is infinitely many standard
-            // deviations above the mean.
-            (false, true) => f64::INFINITY,
-            (false, false) => f64::NEG_INFINITY,
+        let delay = silence_us - self.expected_interval_us(window);
+        let deviation = self.deviation_us(window);
+        if deviation > 0.0 {
+            return delay / deviation;
         }
+        // The heartbeat intervals have no variance, so any delay is infinitely many standard
+        // deviations above the mean.
+        if delay > 0.0 { f64::INFINITY } else { f64::NEG_INFINITY }
+    }
+
+    /// Returns the mean interval plus the acceptable pause.
+    fn expected_interval_us(&self, window: &Window) -> f64 {
+        window.mean_us() + self.pause.0 as f64
+    }
+
+    /// Returns the standard deviation of the intervals, raised to its lower bound.
+    fn deviation_us(&self, window: &Window) -> f64 {
+        window.deviation_us().max(self.deviation_min.0 as f64)
     }
 }
 
@@ -224,11 +255,14 @@ fn logistic_phi(score: f64) -> f64 {
     if score.is_infinite() {
         return if score > 0.0 { f64::INFINITY } else { 0.0 };
     }
-    let falls = libm::exp(-score * (1.5976 + 0.070_566 * score * score));
+    // `odds` is the ratio of the tail to the rest of the distribution. The coefficients are those
+    // that Akka uses. The two branches are equal in exact arithmetic, but the first stays precise
+    // for tiny odds, and the second stays defined for infinite odds.
+    let odds = libm::exp(-score * (1.5976 + 0.070_566 * score * score));
     if score > 0.0 {
-        -libm::log10(falls / (1.0 + falls))
+        -libm::log10(odds / (1.0 + odds))
     } else {
-        -libm::log10(1.0 - 1.0 / (1.0 + falls))
+        -libm::log10(1.0 - 1.0 / (1.0 + odds))
     }
 }
 

@@ -1,4 +1,8 @@
 //! Message forgery by Byzantine replicas, and the effect of bit flips.
+//!
+//! The primary sends all its data to the backups in an `Update`. A replica sends all its data to a
+//! new primary in a `Copy`. `LieKind` is the configured kind of misbehaviour: `Contrary` and
+//! `Value` falsify data, and `Denial` hides it.
 
 use super::message::{Message, Version};
 use super::{PrimaryBackup, Stable, State};
@@ -28,9 +32,9 @@ pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> 
 }
 
 fn forge_store(store: &Store) -> Store {
-    let mut other = store.clone();
-    other.flip(FORGED_BIT);
-    other
+    let mut forged = store.clone();
+    forged.flip(FORGED_BIT);
+    forged
 }
 
 /// Flips one bit of a value in the key-value data held in memory, on disk or in a message. Returns

@@ -1,4 +1,8 @@
 //! Messages between the lock server and the replicas, in protocol order.
+//!
+//! The lock server grants a *lease* to one replica, which becomes the primary. Each new lease has a
+//! higher number, its *epoch*. A replica *fences off* the epochs below the highest that it has
+//! seen, by rejecting their messages.
 
 use crate::protocols::common::kv_store::Store;
 use crate::protocols::message_facts::Label;
@@ -94,6 +98,7 @@ pub enum Message {
 
 impl Message {
     /// Returns the message's kind and key fields, for display.
+    /// The four numbers are the values of the kind's `fields`, padded with zeros.
     pub fn detail(&self) -> MessageSummary {
         match self {
             Message::Acquire { .. } => MessageSummary::new(&ACQUIRE, [0; 4]),

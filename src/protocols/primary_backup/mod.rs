@@ -14,6 +14,7 @@
 //! | `lock_server.rs` | granting and renewing leases |
 //! | `primary.rs` | failover, writes, reads and stepping down |
 //! | `replica.rs` | applying updates, and fencing |
+//! | `diagram.rs` | the table of leases and fencing tokens |
 //! | `status_report.rs` | status reports for the UI |
 //! | `byzantine.rs` | message forgery and bit flips |
 //!
@@ -95,7 +96,7 @@ pub const READS_MAX: usize = 4_096;
 /// Configuration of a lock server and its replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch that a reader turns by name")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch that users set by name")]
 pub struct PrimaryBackupSpec {
     /// The node that acts as lock server. All other nodes are replicas.
     pub lock: Address,
@@ -143,12 +144,12 @@ pub(super) const OPTIONAL_SETTINGS: &[(&str, &str)] = &[
 // Serde calls `is_on` and `is_off` to omit a boolean setting that has its default value. A scenario
 // that does not use the setting then serializes as if the setting did not exist.
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "this is how serde asks")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 const fn is_on(switch: &bool) -> bool {
     *switch
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "this is how serde asks")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 const fn is_off(switch: &bool) -> bool {
     !*switch
 }
@@ -188,7 +189,7 @@ pub static ENTRY: Entry = Entry {
                once the backups have it.",
     words: Terminology {
         epoch: "epoch",
-        // Write numbers restart in each epoch, so they mislead without the diagram's versions.
+        // Hide the number of writes. It restarts in each epoch, so it would mislead on its own.
         length: "",
         decided: "acknowledged",
         roles: &[(Role::Member, "lock service")],
@@ -351,9 +352,10 @@ fn replica_majority(nodes: u16) -> usize {
 }
 
 impl Step<'_> {
+    /// Dispatches a message by the role of this node. A message that the role does not handle is
+    /// ignored, as is a grant or denial that does not come from the lock server.
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.protocol.nodes) else { return };
-        let from_lock = self.protocol.is_lock_server(node);
         if self.protocol.is_lock_server(self.state.me) {
             match msg {
                 Message::Acquire { at } => self.on_acquire(from, at),
@@ -362,9 +364,13 @@ impl Step<'_> {
             }
             return;
         }
+
+        let is_from_lock_server = self.protocol.is_lock_server(node);
         match msg {
-            Message::Granted { epoch, at } if from_lock => self.on_granted(epoch, at),
-            Message::Denied { epoch, holder } if from_lock => self.on_denied(epoch, holder),
+            Message::Granted { epoch, at } if is_from_lock_server => self.on_granted(epoch, at),
+            Message::Denied { epoch, holder } if is_from_lock_server => {
+                self.on_denied(epoch, holder);
+            }
             Message::Fence { epoch } => self.on_fence(from, epoch),
             Message::Copy { epoch, version, store } => {
                 self.on_replica_state(node, epoch, version, store);
@@ -378,14 +384,16 @@ impl Step<'_> {
         }
     }
 
+    /// Serves a request on the primary. Any other node redirects the client to the primary that it
+    /// knows of. A backup never names itself.
     fn on_client_request(&mut self, call: CallId, op: Op) {
         if self.protocol.is_lock_server(self.state.me) {
             self.out.answer(call, Outcome::Redirect(self.state.holder));
         } else if self.state.lead.is_some() {
             self.serve(call, op);
         } else {
-            let other = self.state.primary.filter(|node| *node != Address::Node(self.state.me));
-            self.out.answer(call, Outcome::Redirect(other));
+            let primary = self.state.primary.filter(|node| *node != Address::Node(self.state.me));
+            self.out.answer(call, Outcome::Redirect(primary));
         }
     }
 
@@ -419,11 +427,13 @@ impl Protocol for PrimaryBackup {
             primary: None,
             lead: None,
         };
+
         if self.is_lock_server(me) {
             out.note(ProtocolEvent::Role { role: Role::Member, epoch: granted });
             Step { protocol: self, state: &mut state, out }.boot_lock_server();
         } else {
-            // Without fencing, an update does not raise the fence, so the data may be newer.
+            // Report the highest epoch that this replica knows of. With fencing off, an update does
+            // not raise `fence`, so the epoch of the data may be the higher one.
             let epoch = fence.max(version.epoch);
             out.note(ProtocolEvent::Role { role: Role::Backup, epoch });
             out.arm(Timer::Ask, self.spec.poll.0.clone());
@@ -449,27 +459,32 @@ impl Protocol for PrimaryBackup {
             Delta::Grant(epoch) => stable.granted = *epoch,
             Delta::Fence(epoch) => stable.fence = *epoch,
             Delta::State(version, store) => {
-                (stable.version, stable.store) = (*version, store.clone());
+                stable.version = *version;
+                stable.store = store.clone();
             }
         }
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
+        // The invariants below are checked only with fencing. Without it, a stale primary can
+        // overwrite newer data.
         if !self.spec.fencing {
             return None;
         }
         if state.version.epoch > state.fence {
             return Some("a replica has fenced off the epochs before that of its data");
         }
-        let lead = state.lead.as_ref()?;
-        if lead.epoch != state.fence {
+
+        let primary = state.lead.as_ref()?;
+        if primary.epoch != state.fence {
             return Some("a primary has seen no later epoch");
         }
-        if lead.acked.values().any(|number| *number > lead.last) {
+        if primary.acked.values().any(|number| *number > primary.last) {
             return Some("no replica has acknowledged a snapshot that the primary has not made");
         }
-        let latest = Version { epoch: lead.epoch, number: lead.last };
-        (lead.copies.is_none() && state.version != latest)
+        let latest = Version { epoch: primary.epoch, number: primary.last };
+        let has_caught_up = primary.copies.is_none();
+        (has_caught_up && state.version != latest)
             .then_some("a primary that has caught up holds its own latest snapshot")
     }
 

@@ -1,14 +1,26 @@
 //! The primary: failover, writes, reads and stepping down.
+//!
+//! A replica becomes primary when it is granted the lease, whose number is its *epoch*. It catches
+//! up from a majority, and then serves. Each write produces a numbered snapshot of all the data,
+//! which is committed once enough replicas have acknowledged it. `State::lead` holds the
+//! `PrimaryState`, and is `None` on a backup.
+//!
+//! - Failover: `Fence` tells the replicas to reject earlier epochs, and each responds with its
+//!   data. `State::fence` is the highest epoch that a node has seen.
+//! - Write: `Update` carries the snapshot, and each backup responds with an `Ack`.
+//! - Read: `Confirm` asks whether the epoch is still current, and a majority must respond.
+//!
+//! `out.react` and `out.ignore` only tell the UI what the node did with the event. `out.note` and
+//! `out.decide` add records to the trace. `out.count` tells the UI how close a quorum is.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use super::message::{Message, Version};
-use super::{Delta, PENDING_MAX, READS_MAX, Step, Timer};
+use super::{Delta, PENDING_MAX, PrimaryBackup, READS_MAX, Step, Timer};
 use crate::protocols::common::kv_store::{Applied, Command, Store};
-use crate::sim::DecisionKind;
 use crate::sim::{
-    Address, CallId, Counted, Instant, Op, Outcome, ProtocolEvent, Reaction, Reason, Role,
-    StoredVersion, WriteId,
+    Address, CallId, Counted, DecisionKind, Instant, Op, Outcome, ProtocolEvent, Reaction, Reason,
+    Role, StoredVersion, WriteId,
 };
 
 /// A snapshot of the primary's data that too few replicas have acknowledged for it to be committed.
@@ -67,26 +79,11 @@ pub struct PrimaryState {
     pub reads: VecDeque<WaitingRead>,
 }
 
-impl Step<'_> {
-    /// Handles a lease grant or renewal. The lease runs from the time of the request.
-    pub(super) fn on_granted(&mut self, epoch: u64, at: Instant) {
-        let until = at + self.protocol.spec.lease;
-        if let Some(lead) = self.state.lead.as_mut().filter(|lead| lead.epoch == epoch) {
-            lead.until = lead.until.max(until);
-            self.out.react(Reaction::ExtendsLease);
-            return self.arm_lease_timer();
-        }
-        // Ignore a stale grant: one whose epoch is no higher than this node has already seen, or
-        // whose lease expired in transit (`late`).
-        let late = self.protocol.spec.check_lease && self.out.now() >= until;
-        if epoch <= self.state.fence || late {
-            let otherwise = if late { Reason::TooLate } else { Reason::Known };
-            return self.out.ignore(Reason::late(epoch, self.state.fence, otherwise));
-        }
-        self.out.react(Reaction::TakesLease { epoch });
-        self.state.lead = Some(PrimaryState {
+impl PrimaryState {
+    fn new(epoch: u64, lease_expiry: Instant) -> PrimaryState {
+        PrimaryState {
             epoch,
-            until,
+            until: lease_expiry,
             copies: Some(BTreeMap::new()),
             serves: false,
             last: 0,
@@ -97,35 +94,98 @@ impl Step<'_> {
             round: 0,
             confirmed: BTreeMap::new(),
             reads: VecDeque::new(),
-        });
+        }
+    }
+
+    /// Returns the number of the latest snapshot that `count` replicas have acknowledged, or 0.
+    fn latest_acked_by(&self, count: usize) -> u64 {
+        nth_highest(self.acked.values().copied(), count)
+    }
+
+    /// Returns the number of the latest snapshot that has enough acks to be committed, or 0.
+    ///
+    /// Synchronous replication needs a majority. Asynchronous replication needs only the primary's
+    /// own disk, and with `semi_sync` also one backup.
+    fn latest_committable(&self, protocol: &PrimaryBackup, me: u16) -> u64 {
+        let is_synchronous = protocol.spec.copy_first;
+        if is_synchronous {
+            return self.latest_acked_by(protocol.majority());
+        }
+        let on_primary = self.acked.get(&me).copied().unwrap_or(0);
+        if !protocol.spec.semi_sync {
+            return on_primary;
+        }
+        let backups = self.acked.iter().filter(|(node, _)| **node != me);
+        let on_a_backup = backups.map(|(_, number)| *number).max().unwrap_or(0);
+        on_primary.min(on_a_backup)
+    }
+}
+
+impl Step<'_> {
+    /// Handles a lease grant or renewal. The lease runs from the time of the request.
+    pub(super) fn on_granted(&mut self, epoch: u64, requested_at: Instant) {
+        let expiry = requested_at + self.protocol.spec.lease;
+        // A grant for the current epoch is a renewal. Grants can arrive out of order, so never
+        // shorten the lease.
+        if let Some(primary) = &mut self.state.lead
+            && primary.epoch == epoch
+        {
+            primary.until = primary.until.max(expiry);
+            self.out.react(Reaction::ExtendsLease);
+            return self.arm_lease_timer();
+        }
+
+        // Ignore a stale grant: one whose epoch is no higher than this node has already seen, or
+        // whose lease expired in transit.
+        let has_expired = self.protocol.spec.check_lease && self.out.now() >= expiry;
+        if epoch <= self.state.fence || has_expired {
+            let otherwise = if has_expired { Reason::TooLate } else { Reason::Known };
+            return self.out.ignore(Reason::late(epoch, self.state.fence, otherwise));
+        }
+        self.become_primary(epoch, expiry);
+    }
+
+    fn become_primary(&mut self, epoch: u64, lease_expiry: Instant) {
+        self.out.react(Reaction::TakesLease { epoch });
+        self.state.lead = Some(PrimaryState::new(epoch, lease_expiry));
         self.state.primary = Some(Address::Node(self.state.me));
         self.state.fence = epoch;
         self.out.save(Delta::Fence(epoch));
         self.out.note(ProtocolEvent::Role { role: Role::Primary, epoch });
+
         self.arm_lease_timer();
         self.out.arm(Timer::Ask, self.protocol.spec.renew..=self.protocol.spec.renew);
         self.out.arm(Timer::Resend, self.protocol.spec.resend.0.clone());
+
         if self.protocol.spec.catch_up {
             self.send_to_others(&Message::Fence { epoch });
             self.try_finish_catch_up();
         } else {
-            // Catch-up is disabled, so the new primary serves its own data, which may be stale.
-            self.begin_epoch(self.state.store.clone(), true);
-            self.out.decide(DecisionKind::SkipsCatchUp);
+            self.skip_catch_up();
         }
     }
 
+    /// Begins the epoch with this node's own data, which may be stale, and serves it at once
+    /// instead of waiting for it to commit.
+    fn skip_catch_up(&mut self) {
+        let Some(primary) = &mut self.state.lead else { return };
+        primary.serves = true;
+        primary.committed = self.state.store.clone();
+        self.begin_epoch(self.state.store.clone());
+        self.out.decide(DecisionKind::SkipsCatchUp);
+    }
+
     fn arm_lease_timer(&mut self) {
-        let Some(lead) = &self.state.lead else { return };
-        let left = lead.until.since(self.out.now());
-        self.out.arm(Timer::LeaseEnds, left..=left);
+        let Some(primary) = &self.state.lead else { return };
+        let remaining = primary.until.since(self.out.now());
+        self.out.arm(Timer::LeaseEnds, remaining..=remaining);
     }
 
     /// Handles the expiry of the lease timer by stepping down. With `check_lease`, rearms the timer
     /// instead if the local clock shows that the lease is still valid.
     pub(super) fn on_lease_timer(&mut self) {
-        let Some(lead) = &self.state.lead else { return };
-        if self.protocol.spec.check_lease && self.out.now() < lead.until {
+        let Some(primary) = &self.state.lead else { return };
+        if self.protocol.spec.check_lease && self.out.now() < primary.until {
             return self.arm_lease_timer();
         }
         self.out.decide(DecisionKind::LeaseExpires);
@@ -144,6 +204,7 @@ impl Step<'_> {
         }
     }
 
+    /// Collects the data that a replica sends in response to `Fence`.
     pub(super) fn on_replica_state(
         &mut self,
         node: u16,
@@ -151,63 +212,62 @@ impl Step<'_> {
         version: Version,
         store: Store,
     ) {
-        let Some(lead) = self.state.lead.as_mut().filter(|lead| lead.epoch == epoch) else {
+        let Some(primary) = self.state.lead.as_mut().filter(|primary| primary.epoch == epoch)
+        else {
             return self.out.ignore(Reason::NotWaiting);
         };
-        if let Some(stored) = &mut lead.copies {
-            stored.insert(node, (version, store));
-            self.out.count(Counted::Replies, stored.len() + 1, self.protocol.majority());
-            self.try_finish_catch_up();
-        } else {
-            self.out.ignore(Reason::HasQuorum);
-        }
+        let Some(copies) = &mut primary.copies else { return self.out.ignore(Reason::HasQuorum) };
+        copies.insert(node, (version, store));
+        // Add one for this primary's own data.
+        self.out.count(Counted::Replies, copies.len() + 1, self.protocol.majority());
+        self.try_finish_catch_up();
     }
 
     /// Finishes a new primary's catch-up once it has the data of a majority of replicas, counting
     /// its own: adopts the newest version and replicates it.
     fn try_finish_catch_up(&mut self) {
-        let Some(stored) = self.state.lead.as_ref().and_then(|lead| lead.copies.as_ref()) else {
-            return;
-        };
-        if stored.len() + 1 < self.protocol.majority() {
+        let Some(primary) = &self.state.lead else { return };
+        let Some(copies) = &primary.copies else { return };
+        if copies.len() + 1 < self.protocol.majority() {
             return;
         }
-        let theirs = stored.iter().max_by_key(|(_, (version, _))| *version);
-        let newest = theirs.filter(|(_, (version, _))| *version > self.state.version);
-        let Some((node, (_, store))) = newest else {
-            return self.begin_epoch(self.state.store.clone(), false);
-        };
-        let (from, store) = (Address::Node(*node), store.clone());
-        self.out.note(ProtocolEvent::Contained { by: "catch-up", from });
-        self.begin_epoch(store, false);
+
+        let newest_copy = copies.iter().max_by_key(|(_, (version, _))| *version);
+        if let Some((node, (version, store))) = newest_copy
+            && *version > self.state.version
+        {
+            // Record that catch-up has kept this node's stale data from being served.
+            self.out.note(ProtocolEvent::Contained { by: "catch-up", from: Address::Node(*node) });
+            self.begin_epoch(store.clone());
+        } else {
+            self.begin_epoch(self.state.store.clone());
+        }
     }
 
-    /// Starts this primary's epoch with the data in `store`, and replicates that data. If `serves`
-    /// is set, the primary accepts requests at once instead of waiting for the data to commit.
-    fn begin_epoch(&mut self, store: Store, serves: bool) {
-        let Some(lead) = &mut self.state.lead else { return };
-        (lead.copies, lead.serves) = (None, serves);
-        if serves {
-            lead.committed = store.clone();
-        }
-        let (me, epoch) = (Address::Node(self.state.me), lead.epoch);
-        let stored =
-            store.values().map(|(key, value)| StoredVersion { key, version: (epoch, me), value });
-        let found = stored.collect();
+    /// Starts this primary's epoch with the data in `store`, and replicates that data.
+    fn begin_epoch(&mut self, store: Store) {
+        let Some(primary) = &mut self.state.lead else { return };
+        primary.copies = None;
+
+        // Tell the correctness checks (oracles) with which data the epoch begins.
+        let version = (primary.epoch, Address::Node(self.state.me));
+        let contents =
+            store.values().map(|(key, value)| StoredVersion { key, version, value }).collect();
         self.replicate(None, store);
-        self.out.note(ProtocolEvent::Found(found));
+        self.out.note(ProtocolEvent::Found(contents));
     }
 
     /// Stores a new snapshot of the data locally and sends it to all backups.
     fn replicate(&mut self, call: Option<CallId>, store: Store) {
-        let Some(lead) = &mut self.state.lead else { return };
-        lead.last += 1;
-        let number = lead.last;
-        let version = Version { epoch: lead.epoch, number };
-        lead.pending.push_back(Pending { number, call, store: store.clone() });
+        let Some(primary) = &mut self.state.lead else { return };
+        primary.last += 1;
+        let number = primary.last;
+        let version = Version { epoch: primary.epoch, number };
+        primary.pending.push_back(Pending { number, call, store: store.clone() });
+
         let write_id = self.install_snapshot(version, store.clone());
-        if let Some(lead) = &mut self.state.lead {
-            lead.saves.push_back((write_id, number));
+        if let Some(primary) = &mut self.state.lead {
+            primary.saves.push_back((write_id, number));
         }
         self.send_to_others(&Message::Update { version, store });
     }
@@ -215,14 +275,14 @@ impl Step<'_> {
     /// Serves a client request if the lease is still valid. Checking the lease is not enough for
     /// safety: the process can pause after the check, and then write after the lease has expired.
     pub(super) fn serve(&mut self, call: CallId, op: Op) {
-        let Some(lead) = &self.state.lead else { return };
-        if self.protocol.spec.check_lease && self.out.now() >= lead.until {
+        let Some(primary) = &self.state.lead else { return };
+        if self.protocol.spec.check_lease && self.out.now() >= primary.until {
             self.out.note(ProtocolEvent::Contained { by: "lease", from: call.client });
             self.out.decide(DecisionKind::LeaseExpires);
             self.step_down();
             return self.out.answer(call, Outcome::Redirect(None));
         }
-        if !lead.serves {
+        if !primary.serves {
             return self.out.answer(call, Outcome::Redirect(None));
         }
         match op {
@@ -232,18 +292,20 @@ impl Step<'_> {
     }
 
     fn write(&mut self, call: CallId, op: Op) {
-        let Some(lead) = &self.state.lead else { return };
+        let Some(primary) = &self.state.lead else { return };
         let deduplicate = self.protocol.spec.idempotency;
-        let same = |pending: &Pending| pending.call.is_some_and(|one| one.key() == call.key());
-        if lead.pending.len() >= PENDING_MAX || (deduplicate && lead.pending.iter().any(same)) {
-            return self.out.ignore(if lead.pending.len() >= PENDING_MAX {
-                Reason::Full
-            } else {
-                Reason::InProgress
-            }); // A retry; the first attempt is still in progress.
+        if primary.pending.len() >= PENDING_MAX {
+            return self.out.ignore(Reason::Full);
         }
+        // Ignore a retry while the first attempt is still in progress.
+        let mut calls_in_progress = primary.pending.iter().filter_map(|pending| pending.call);
+        if deduplicate && calls_in_progress.any(|other| other.key() == call.key()) {
+            return self.out.ignore(Reason::InProgress);
+        }
+
         let mut store = self.state.store.clone();
         let command = Command { call, op, once: deduplicate };
+        // Record in the trace that a retried write is about to take effect a second time.
         if store.would_repeat(&command) {
             self.out.apply_again(call);
         }
@@ -256,60 +318,79 @@ impl Step<'_> {
                 self.out.ignore_duplicate(call);
                 self.out.answer(call, outcome);
             }
+            // The request is too old for the store to remember its outcome.
             Applied::Forgotten => self.out.ignore(Reason::Known),
         }
     }
 
+    /// Serves a read locally with `lease_reads`, and otherwise once a majority confirms the epoch.
     fn read(&mut self, call: CallId, key: u64) {
-        let Some(lead) = &mut self.state.lead else { return };
+        let Some(primary) = &mut self.state.lead else { return };
         if self.protocol.spec.lease_reads {
-            let value = lead.committed.read(key);
+            let value = primary.committed.read(key);
             self.out.decide_on(call, DecisionKind::ReadsLocally { has_lease: true });
             return self.out.answer(call, Outcome::Read(value));
         }
-        if lead.reads.len() >= READS_MAX {
+        if primary.reads.len() >= READS_MAX {
             return self.out.ignore(Reason::Full);
         }
-        lead.round += 1;
+
+        primary.round += 1;
         self.out.react(Reaction::ConfirmsLeadership);
-        let (epoch, round) = (lead.epoch, lead.round);
-        lead.reads.push_back(WaitingRead { call, key, round });
-        self.send_to_others(&Message::Confirm { epoch, round });
+        primary.reads.push_back(WaitingRead { call, key, round: primary.round });
+        let request = Message::Confirm { epoch: primary.epoch, round: primary.round };
+        self.send_to_others(&request);
         self.answer_reads();
     }
 
+    /// Records a backup's confirmation of this epoch, which also covers all earlier `Confirm`
+    /// rounds.
     pub(super) fn on_confirmed(&mut self, node: u16, epoch: u64, round: u64) {
-        let Some(lead) = self.state.lead.as_mut().filter(|lead| lead.epoch == epoch) else {
+        let Some(primary) = self.state.lead.as_mut().filter(|primary| primary.epoch == epoch)
+        else {
             return self.out.ignore(Reason::NotWaiting);
         };
-        let newest = lead.confirmed.entry(node).or_insert(0);
-        *newest = round.max(*newest).min(lead.round);
-        let confirmed = lead.confirmed.values().filter(|it| **it >= round).count();
-        self.out.count(Counted::Acks, confirmed + 1, self.protocol.majority());
+        let latest_round = primary.confirmed.entry(node).or_insert(0);
+        // Keep the highest round, but never one that this primary has not started.
+        *latest_round = round.max(*latest_round).min(primary.round);
+
+        let confirmations = primary.confirmed.values().filter(|latest| **latest >= round).count();
+        // Add one for this primary.
+        self.out.count(Counted::Acks, confirmations + 1, self.protocol.majority());
         self.answer_reads();
     }
 
+    /// Responds to the waiting reads that a majority has confirmed, counting this primary.
     fn answer_reads(&mut self) {
-        let needed = self.protocol.majority() - 1;
-        let Some(lead) = &mut self.state.lead else { return };
-        let confirmed = nth_highest(lead.confirmed.values().copied(), needed, lead.round);
-        while let Some(read) = lead.reads.pop_front_if(|read| read.round <= confirmed) {
-            self.out.answer(read.call, Outcome::Read(lead.committed.read(read.key)));
+        let backups_needed = self.protocol.majority() - 1;
+        let Some(primary) = &mut self.state.lead else { return };
+        let confirmed_round = if backups_needed == 0 {
+            primary.round
+        } else {
+            nth_highest(primary.confirmed.values().copied(), backups_needed)
+        };
+        while let Some(read) = primary.reads.pop_front_if(|read| read.round <= confirmed_round) {
+            self.out.answer(read.call, Outcome::Read(primary.committed.read(read.key)));
         }
     }
 
+    /// Records a backup's ack of a snapshot, which also covers all earlier snapshots of this epoch.
     pub(super) fn on_ack(&mut self, node: u16, version: Version) {
-        let Some(lead) = self.state.lead.as_mut().filter(|lead| lead.epoch == version.epoch) else {
+        let Some(primary) =
+            self.state.lead.as_mut().filter(|primary| primary.epoch == version.epoch)
+        else {
             return self.out.ignore(Reason::NotWaiting);
         };
-        let acked = lead.acked.entry(node).or_insert(0);
-        *acked = version.number.max(*acked);
-        self.out.react(if self.protocol.spec.copy_first {
-            let acked = lead.acked.values().filter(|it| **it >= version.number).count();
-            Reaction::counts(Counted::Acks, acked, self.protocol.majority())
+        let latest_acked = primary.acked.entry(node).or_insert(0);
+        *latest_acked = version.number.max(*latest_acked);
+
+        let is_synchronous = self.protocol.spec.copy_first;
+        if is_synchronous {
+            let acks = primary.acked.values().filter(|number| **number >= version.number).count();
+            self.out.count(Counted::Acks, acks, self.protocol.majority());
         } else {
-            Reaction::NotesAck
-        });
+            self.out.react(Reaction::NotesAck);
+        }
         self.advance_commit();
     }
 
@@ -317,13 +398,13 @@ impl Step<'_> {
     /// data written.
     pub(super) fn on_saved(&mut self, write_id: WriteId) {
         let me = self.state.me;
-        let Some(lead) = &mut self.state.lead else { return };
-        let mut own = None;
-        while let Some((_, number)) = lead.saves.pop_front_if(|(of, _)| *of <= write_id) {
-            own = Some(number);
+        let Some(primary) = &mut self.state.lead else { return };
+        let mut latest_saved = None;
+        while let Some((_, number)) = primary.saves.pop_front_if(|(id, _)| *id <= write_id) {
+            latest_saved = Some(number);
         }
-        if let Some(number) = own {
-            lead.acked.insert(me, number);
+        if let Some(number) = latest_saved {
+            primary.acked.insert(me, number);
             self.advance_commit();
         }
     }
@@ -331,27 +412,26 @@ impl Step<'_> {
     /// Commits the pending snapshots of the data that have enough acks, and responds to the clients
     /// whose writes produced them.
     fn advance_commit(&mut self) {
-        let (me, spec, majority) = (self.state.me, &self.protocol.spec, self.protocol.majority());
-        let Some(lead) = &mut self.state.lead else { return };
-        let safe = if spec.copy_first {
-            nth_highest(lead.acked.values().copied(), majority, 0)
-        } else {
-            let own = lead.acked.get(&me).copied().unwrap_or(0);
-            let others =
-                lead.acked.iter().filter(|(node, _)| **node != me).map(|(_, acked)| *acked);
-            own.min(nth_highest(others, usize::from(spec.semi_sync), own))
-        };
-        while let Some(done) = lead.pending.pop_front_if(|pending| pending.number <= safe) {
-            lead.committed = done.store;
-            lead.serves = true;
-            if let Some(call) = done.call {
-                if !spec.copy_first
-                    && nth_highest(lead.acked.values().copied(), majority, 0) < done.number
-                {
-                    self.out.decide_on(call, DecisionKind::AcknowledgesEarly);
-                }
-                self.out.answer(call, Outcome::Written);
+        let Some(primary) = &mut self.state.lead else { return };
+        let committable = primary.latest_committable(self.protocol, self.state.me);
+        let is_asynchronous = !self.protocol.spec.copy_first;
+        while let Some(snapshot) =
+            primary.pending.pop_front_if(|pending| pending.number <= committable)
+        {
+            // The epoch's first snapshot holds the recovered data. Once it commits, requests are
+            // served.
+            primary.committed = snapshot.store;
+            primary.serves = true;
+
+            let Some(call) = snapshot.call else { continue };
+            // Record in the trace if the write is acknowledged before a majority has it, because a
+            // failover could then lose it.
+            if is_asynchronous
+                && primary.latest_acked_by(self.protocol.majority()) < snapshot.number
+            {
+                self.out.decide_on(call, DecisionKind::AcknowledgesEarly);
             }
+            self.out.answer(call, Outcome::Written);
         }
     }
 
@@ -359,38 +439,35 @@ impl Step<'_> {
     /// requests.
     pub(super) fn resend(&mut self) {
         let me = self.state.me;
-        let Some(lead) = &self.state.lead else { return };
-        let (epoch, round) = (lead.epoch, lead.round);
-        let others = self.protocol.replicas().filter(|node| *node != me);
-        if let Some(stored) = &lead.copies {
-            let silent: Vec<u16> = others.filter(|node| !stored.contains_key(node)).collect();
-            for node in silent {
+        let Some(primary) = &self.state.lead else { return };
+        let epoch = primary.epoch;
+        let backups = self.protocol.replicas().filter(|node| *node != me);
+
+        // `copies` is set while this primary is still catching up.
+        if let Some(copies) = &primary.copies {
+            for node in backups.filter(|node| !copies.contains_key(node)) {
                 self.out.send(Address::Node(node), Message::Fence { epoch });
             }
         } else {
-            let version = Version { epoch, number: lead.last };
-            let behind = |node: &u16| lead.acked.get(node).is_none_or(|a| *a < version.number);
-            let behind: BTreeSet<u16> = others.filter(behind).collect();
-            let asks = !lead.reads.is_empty();
-            for node in behind {
+            let version = Version { epoch, number: primary.last };
+            let is_behind =
+                |node: &u16| primary.acked.get(node).is_none_or(|acked| *acked < version.number);
+            for node in backups.filter(is_behind) {
                 let store = self.state.store.clone();
                 self.out.send(Address::Node(node), Message::Update { version, store });
             }
-            if asks {
-                self.send_to_others(&Message::Confirm { epoch, round });
+            if !primary.reads.is_empty() {
+                self.send_to_others(&Message::Confirm { epoch, round: primary.round });
             }
         }
         self.out.arm(Timer::Resend, self.protocol.spec.resend.0.clone());
     }
 }
 
-/// Returns the `needed`-th highest of `numbers`: the highest for 1, the second highest for 2, and
-/// so on. Returns 0 if there are too few numbers, and `default` if `needed` is 0.
-fn nth_highest(numbers: impl Iterator<Item = u64>, needed: usize, default: u64) -> u64 {
+/// Returns the highest of `numbers` if `rank` is 1, the second highest if it is 2, and so on.
+/// Returns 0 if there are too few numbers.
+fn nth_highest(numbers: impl Iterator<Item = u64>, rank: usize) -> u64 {
     let mut numbers: smallvec::SmallVec<[u64; 16]> = numbers.collect();
     numbers.sort_unstable_by(|a, b| b.cmp(a));
-    match needed.checked_sub(1) {
-        None => default,
-        Some(index) => numbers.get(index).copied().unwrap_or(0),
-    }
+    numbers.get(rank - 1).copied().unwrap_or(0)
 }

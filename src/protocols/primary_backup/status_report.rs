@@ -1,64 +1,95 @@
 //! Builds a node's status summary and its detailed report, for display in the UI.
+//!
+//! A node is either the lock server, which grants numbered leases (*epochs*), or a replica. The
+//! replica that holds the lease is the primary, and has `State::lead` set. `State::fence` is the
+//! highest epoch that a replica has seen, and `State::granted` the latest that the server has
+//! granted.
 
 use super::primary::PrimaryState;
 use super::{PrimaryBackup, State};
 use crate::sim::{Address, NodeStatus, Report, Role};
 
 impl PrimaryBackup {
-    pub(super) fn node_status(&self, s: &State) -> NodeStatus {
-        if self.is_lock_server(s.me) {
-            let (role, epoch, leader) = (Role::Member, s.granted, s.holder);
-            return NodeStatus { role, epoch, leader, ..NodeStatus::default() };
-        }
-        let length = s.version.number;
-        let (role, epoch, decided) = match &s.lead {
-            Some(lead) => {
-                let waits = lead.pending.front().map(|first| first.number.saturating_sub(1));
-                (Role::Primary, lead.epoch, waits.unwrap_or(length))
-            }
-            None => (Role::Backup, s.fence, length),
-        };
-        NodeStatus { role, epoch, leader: s.primary, length, decided }
-    }
-
-    pub(super) fn node_report(&self, s: &State) -> Report {
-        let status = self.node_status(s);
-        let name = |node: Option<Address>| node.map_or("none".to_owned(), |node| node.to_string());
-        if self.is_lock_server(s.me) {
-            let waits = match (s.waits, s.holder) {
-                (true, _) => "any lease granted before its restart to expire".to_owned(),
-                (false, Some(holder)) => format!("{holder} to renew its lease"),
-                (false, None) => "a lease request".to_owned(),
+    /// Fills in the status that all protocols share. `length` is the number of a replica's latest
+    /// snapshot of the data, and `decided` that of the latest committed one. Only the primary
+    /// tracks commits, so a backup reports the same number for both.
+    pub(super) fn node_status(&self, state: &State) -> NodeStatus {
+        if self.is_lock_server(state.me) {
+            return NodeStatus {
+                role: Role::Member,
+                epoch: state.granted,
+                leader: state.holder,
+                ..NodeStatus::default()
             };
-            let rows = vec![
-                ("waiting for", waits),
-                ("lease holder", name(s.holder)),
-                ("epoch", s.granted.to_string()),
-            ];
-            return Report { glance: status, rows, ..Report::default() };
         }
-        let mut rows = vec![
-            ("primary", name(s.primary)),
-            ("fencing token", s.fence.to_string()),
-            ("state", format!("version {}, epoch {}", s.version.number, s.version.epoch)),
-        ];
-        if let Some(lead) = &s.lead {
-            rows.extend(self.primary_rows(lead));
+
+        let latest = state.version.number;
+        let mut status = NodeStatus {
+            role: Role::Backup,
+            epoch: state.fence,
+            leader: state.primary,
+            length: latest,
+            decided: latest,
+        };
+        if let Some(primary) = &state.lead {
+            status.role = Role::Primary;
+            status.epoch = primary.epoch;
+            if let Some(first_uncommitted) = primary.pending.front() {
+                status.decided = first_uncommitted.number.saturating_sub(1);
+            }
         }
-        Report { glance: status, rows, store: s.store.values().collect(), ..Report::default() }
+        status
     }
 
-    fn primary_rows(&self, lead: &PrimaryState) -> Vec<(&'static str, String)> {
-        let does = match &lead.copies {
+    pub(super) fn node_report(&self, state: &State) -> Report {
+        let status = self.node_status(state);
+        if self.is_lock_server(state.me) {
+            return Report { glance: status, rows: lock_server_rows(state), ..Report::default() };
+        }
+
+        let mut rows = vec![
+            ("primary", name_or_none(state.primary)),
+            ("fencing token", state.fence.to_string()),
+            ("state", format!("version {}, epoch {}", state.version.number, state.version.epoch)),
+        ];
+        if let Some(primary) = &state.lead {
+            rows.extend(self.primary_rows(primary));
+        }
+        Report { glance: status, rows, store: state.store.values().collect(), ..Report::default() }
+    }
+
+    fn primary_rows(&self, primary: &PrimaryState) -> Vec<(&'static str, String)> {
+        // `copies` holds the other replicas' data while a new primary catches up. Its own counts
+        // too.
+        let activity = match &primary.copies {
             Some(copies) => format!("catching up: {} of {}", copies.len() + 1, self.majority()),
-            None if lead.serves => "serving".to_owned(),
+            None if primary.serves => "serving".to_owned(),
             None => "replicating the recovered state".to_owned(),
         };
         vec![
-            ("lease", format!("until {} (local clock)", lead.until)),
-            ("as primary", does),
-            ("open writes", lead.pending.len().to_string()),
-            ("open reads", lead.reads.len().to_string()),
+            ("lease", format!("until {} (local clock)", primary.until)),
+            ("as primary", activity),
+            ("open writes", primary.pending.len().to_string()),
+            ("open reads", primary.reads.len().to_string()),
         ]
     }
+}
+
+fn lock_server_rows(state: &State) -> Vec<(&'static str, String)> {
+    let awaited = if state.waits {
+        "any lease granted before its restart to expire".to_owned()
+    } else if let Some(holder) = state.holder {
+        format!("{holder} to renew its lease")
+    } else {
+        "a lease request".to_owned()
+    };
+    vec![
+        ("waiting for", awaited),
+        ("lease holder", name_or_none(state.holder)),
+        ("epoch", state.granted.to_string()),
+    ]
+}
+
+fn name_or_none(node: Option<Address>) -> String {
+    node.map_or("none".to_owned(), |node| node.to_string())
 }

@@ -1,6 +1,19 @@
 //! Anti-entropy: each replica compares versions with its peers, round robin.
+//!
+//! A replica sends a *digest*, which lists its version of each key in a range. The peer responds
+//! with its newer values and the keys that it wants, and then receives the values of those keys.
+//!
+//! ```text
+//! initiator                                 peer
+//!     ── Digest { versions } ───────────────►
+//!     ◄─ Differences { copies, wanted } ─────
+//!     ── Differences { wanted copies } ─────►
+//! ```
+//!
+//! The `reconciliation` setting turns anti-entropy on, and `anti_entropy` is its interval.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use super::coordinator::Step;
 use super::message::Message;
@@ -12,25 +25,32 @@ impl Step<'_> {
     /// Starts an anti-entropy exchange: sends the next peer this replica's versions for one range
     /// of keys.
     pub(super) fn start_anti_entropy(&mut self) {
-        self.out.arm(Timer::Reconcile, self.store.spec.anti_entropy.0.clone());
-        if !self.store.spec.reconciliation || self.store.nodes < 2 {
+        self.out.arm(Timer::Reconcile, self.protocol.spec.anti_entropy.0.clone());
+        if !self.protocol.spec.reconciliation || self.protocol.nodes < 2 {
             return;
         }
         let peer = self.next_peer();
-        let from = self.state.next_key;
-        let run: Vec<(u64, VersionedValue)> =
-            self.state.store.from(from).take(DIGEST_MAX + 1).collect();
-        // `next` is the first key that does not fit in this digest of at most `DIGEST_MAX` keys.
-        // The digest's key range ends just before `next`, and the following range starts at it.
-        let next = run.get(DIGEST_MAX).map(|(key, _)| *key);
-        let to = next.map_or(u64::MAX, |key| key - 1);
-        // Move on to the next key range once a digest of the current range has gone to every peer.
+
+        // The digest's key range ends just before the first key that does not fit, and the
+        // following range starts at that key.
+        let first = self.state.next_key;
+        let mut versions: Vec<(u64, Version)> = self
+            .state
+            .store
+            .from(first)
+            .take(DIGEST_MAX + 1)
+            .map(|(key, stored)| (key, stored.version))
+            .collect();
+        let first_omitted = versions.get(DIGEST_MAX).map(|(key, _)| *key);
+        let last = first_omitted.map_or(u64::MAX, |key| key - 1);
+        versions.truncate(DIGEST_MAX);
+
+        // If this peer is the last of the round robin, every peer has now had a digest of the
+        // current key range. Move on to the next range, or back to key 0 after the last.
         if self.peer_after(peer) == self.first_peer() {
-            self.state.next_key = next.unwrap_or(0);
+            self.state.next_key = first_omitted.unwrap_or(0);
         }
-        let run = run.iter().take(DIGEST_MAX);
-        let versions = run.map(|(key, versioned)| (*key, versioned.version)).collect();
-        self.out.send(Address::Node(peer), Message::Digest { from, to, versions });
+        self.out.send(Address::Node(peer), Message::Digest { from: first, to: last, versions });
     }
 
     /// Advances the round robin and returns the next peer.
@@ -45,7 +65,7 @@ impl Step<'_> {
 
     /// Returns the peer after `node`, wrapping around and skipping this node.
     fn peer_after(&self, node: u16) -> u16 {
-        let after = |node: u16| node % self.store.nodes + 1;
+        let after = |node: u16| node % self.protocol.nodes + 1;
         let next = after(node);
         if next == self.state.me { after(next) } else { next }
     }
@@ -54,22 +74,35 @@ impl Step<'_> {
     pub(super) fn on_digest(
         &mut self,
         from: u16,
-        (first, last): (u64, u64),
+        keys: &RangeInclusive<u64>,
         versions: &[(u64, Version)],
     ) {
-        let theirs: BTreeMap<u64, Version> = versions.iter().take(DIGEST_MAX).copied().collect();
-        let ours = self.state.store.from(first).take_while(|(key, _)| *key <= last);
-        let newer = |(key, versioned): &(u64, VersionedValue)| {
-            theirs.get(key).is_none_or(|version| *version < versioned.version)
-        };
-        let values: Vec<(u64, VersionedValue)> = ours.filter(newer).take(DIGEST_MAX).collect();
-        let lacks = |(key, version): &(&u64, &Version)| {
-            self.state.store.get(**key).is_none_or(|versioned| versioned.version < **version)
-        };
-        let wanted: Vec<u64> = theirs.iter().filter(lacks).map(|(key, _)| *key).collect();
-        self.out.react(Reaction::Compares { differs: !values.is_empty() || !wanted.is_empty() });
-        if !values.is_empty() || !wanted.is_empty() {
-            self.out.send(Address::Node(from), Message::Differences { copies: values, wanted });
+        let store = &self.state.store;
+        let peer_versions: BTreeMap<u64, Version> =
+            versions.iter().take(DIGEST_MAX).copied().collect();
+
+        // Send the values that the peer lacks or has in an older version, and request those that
+        // this replica lacks or has in an older version.
+        let newer_values: Vec<(u64, VersionedValue)> = store
+            .from(*keys.start())
+            .take_while(|(key, _)| keys.contains(key))
+            .filter(|(key, stored)| {
+                peer_versions.get(key).is_none_or(|version| *version < stored.version)
+            })
+            .take(DIGEST_MAX)
+            .collect();
+        let mut wanted = Vec::new();
+        for (key, version) in peer_versions {
+            if store.get(key).is_none_or(|stored| stored.version < version) {
+                wanted.push(key);
+            }
+        }
+
+        let differs = !newer_values.is_empty() || !wanted.is_empty();
+        self.out.react(Reaction::Compares { differs });
+        if differs {
+            self.out
+                .send(Address::Node(from), Message::Differences { copies: newer_values, wanted });
         }
     }
 
@@ -84,22 +117,23 @@ impl Step<'_> {
         for (key, versioned) in values.into_iter().take(DIGEST_MAX) {
             repaired |= self.store_if_newer(key, versioned);
         }
+        // Tell the UI what this message caused. Only the first `react` counts, so skip this one if
+        // the message repaired nothing and requests values. `Sends` below is then reported instead.
         if repaired || wanted.is_empty() {
             self.out.react(Reaction::Stores { is_newer: repaired });
         }
+        // Record in the trace that anti-entropy has repaired a stale value.
         if repaired {
             let from = Address::Node(from);
             self.out.note(ProtocolEvent::Contained { by: "reconciliation", from });
         }
-        let held = |key: &u64| Some((*key, self.state.store.get(*key)?));
-        let values: Vec<(u64, VersionedValue)> =
-            wanted.iter().take(DIGEST_MAX).filter_map(held).collect();
-        self.out.react(Reaction::Sends(values.len()));
-        if !values.is_empty() {
-            self.out.send(
-                Address::Node(from),
-                Message::Differences { copies: values, wanted: Vec::new() },
-            );
+
+        let entry_of = |key: &u64| Some((*key, self.state.store.get(*key)?));
+        let requested: Vec<_> = wanted.iter().take(DIGEST_MAX).filter_map(entry_of).collect();
+        self.out.react(Reaction::Sends(requested.len()));
+        if !requested.is_empty() {
+            let response = Message::Differences { copies: requested, wanted: Vec::new() };
+            self.out.send(Address::Node(from), response);
         }
     }
 }

@@ -1,4 +1,22 @@
 //! The coordinator of a client request: quorum reads, quorum writes and read repair.
+//!
+//! Any replica coordinates the requests that it receives, each identified by a `CallId`. A read
+//! queries the replicas (`Ask`) and waits for R responses (`Tell`). A write sends them a versioned
+//! value (`Put`) and waits for W acks (`Kept`). `Timer::Patience` is the timeout for either quorum.
+//! The replicas' handlers for `Ask` and `Put` are here too.
+//!
+//! A request passes through these phases:
+//!
+//! ```text
+//! write                        Storing ► respond
+//! write, ask_first             Querying ► Storing ► respond
+//! read                         Querying ► respond ► Repairing
+//! read, wait_for_repair        Querying ► Storing ► respond
+//! ```
+//!
+//! A `CallId` identifies one attempt, and `call.key()` is the ID that all attempts of a request
+//! share. `out.react` and `out.ignore` only tell the UI what the node did with the event.
+//! `out.note` and `out.decide` add records to the trace.
 
 use std::collections::BTreeSet;
 
@@ -6,28 +24,36 @@ use super::message::Message;
 use super::replica_store::{Version, VersionedValue};
 use super::{Delta, PENDING_MAX, Pending, Phase, QuorumStore, State, Timer, TimestampSource};
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, CallId, Counted, Op, Outbox, Outcome, ProtocolEvent, Reaction, Reason};
-use crate::sim::{Awaited, DecisionKind, Peers};
+use crate::sim::{
+    Address, Awaited, CallId, Counted, DecisionKind, Op, Outbox, Outcome, Peers, ProtocolEvent,
+    Reaction, Reason,
+};
 
 /// Context for handling one event.
 pub(super) struct Step<'a> {
-    pub store: &'a QuorumStore,
+    pub protocol: &'a QuorumStore,
     pub state: &'a mut State,
     pub out: &'a mut Outbox<QuorumStore>,
-    /// Faults masked while handling this event, as (masking mechanism, faulty node), such as
-    /// `("sloppy quorum", n2)`.
+    /// Faults masked while handling this event.
     ///
     /// They are reported in the trace only at the end. A message's random latency depends on its
     /// position among the handler's outputs, so an earlier report would change that latency.
-    pub masked_faults: Vec<(&'static str, Address)>,
+    pub masked_faults: Vec<MaskedFault>,
+}
+
+pub(super) struct MaskedFault {
+    /// The mechanism that masked the fault, such as `sloppy quorum`.
+    mechanism: &'static str,
+    faulty_node: u16,
 }
 
 impl Step<'_> {
     /// Writes a `Contained` trace event for each fault that a mechanism (such as the sloppy quorum)
     /// masked during this step.
-    pub(super) fn emit_contained(self) {
-        for (by, from) in self.masked_faults {
-            self.out.note(ProtocolEvent::Contained { by, from });
+    pub(super) fn report_masked_faults(self) {
+        for MaskedFault { mechanism, faulty_node } in self.masked_faults {
+            self.out
+                .note(ProtocolEvent::Contained { by: mechanism, from: Address::Node(faulty_node) });
         }
     }
 
@@ -41,19 +67,22 @@ impl Step<'_> {
         if self.state.pending.len() >= PENDING_MAX {
             return self.out.ignore(Reason::Full);
         }
-        let own = self.state.store.get(op.key());
+
+        // The coordinator is a replica too, so its own value counts as the first reply.
+        let local_value = self.state.store.get(op.key());
         let is_write = matches!(op, Op::Write { .. });
-        let known = if is_write { self.earlier_version(call) } else { None };
+        let earlier_version = if is_write { self.earlier_version(call) } else { None };
         let pending = Pending {
             op,
             phase: Phase::Querying,
-            replies: SmallMap::from_iter([(self.state.me, own)]),
-            earlier_version: known,
+            replies: SmallMap::from_iter([(self.state.me, local_value)]),
+            earlier_version,
             acked: BTreeSet::new(),
         };
         self.state.pending.insert(call, pending);
-        self.out.arm(Timer::Patience(call), self.store.spec.patience.0.clone());
-        if is_write && !self.store.spec.ask_first {
+        self.out.arm(Timer::Patience(call), self.protocol.spec.patience.0.clone());
+
+        if is_write && !self.protocol.spec.ask_first {
             self.out.react(Reaction::Replicates);
             return self.put(call);
         }
@@ -64,13 +93,15 @@ impl Step<'_> {
 
     /// Returns the version assigned to an earlier attempt of this write, if this replica knows it.
     fn earlier_version(&self, call: CallId) -> Option<Version> {
-        let once = self.store.spec.idempotency;
-        self.state.store.version_of(call.key()).filter(|_| once)
+        if !self.protocol.spec.idempotency {
+            return None;
+        }
+        self.state.store.version_of(call.key())
     }
 
     fn other_replicas(&self) -> impl Iterator<Item = u16> + use<> {
         let me = self.state.me;
-        (1..=self.store.nodes).filter(move |node| *node != me)
+        (1..=self.protocol.nodes).filter(move |node| *node != me)
     }
 
     fn send_to_others(&mut self, msg: &Message) {
@@ -81,47 +112,75 @@ impl Step<'_> {
 
     /// Handles a message from another replica.
     pub(super) fn deliver(&mut self, from: u16, msg: Message) {
-        let sender = Address::Node(from);
         match msg {
-            Message::Ask { call, key } => {
-                let (versioned, made) = (self.state.store.get(key), self.earlier_version(call));
-                self.out.react(Reaction::Reports(versioned.map(|it| it.value)));
-                self.out.send(sender, Message::Tell { call, key, copy: versioned, made });
+            Message::Ask { call, key } => self.on_query(from, call, key),
+            Message::Tell { call, key, copy, made } => {
+                self.report_query_reply(from, call, key);
+                self.on_query_reply(from, call, key, copy, made);
             }
-            Message::Tell { call, key, copy: versioned, made } => {
-                self.react_to_reply(from, call, key);
-                self.on_query_reply(from, call, (key, versioned), made);
-            }
-            Message::Put { call, key, copy: versioned, repairs } => {
-                self.report_repeat(call, key, versioned);
-                let held = self.state.store.get(key).filter(|it| it.value != versioned.value);
-                let is_newer = self.store_if_newer(key, versioned);
-                self.out.react(held.map_or(Reaction::Stores { is_newer }, |held| {
-                    let is_tie = held.version.stamp == versioned.version.stamp;
-                    Reaction::ComparesTimestamps { held: held.value, is_newer, is_tie }
-                }));
-                if repairs && is_newer {
-                    let waits = self.store.spec.wait_for_repair;
-                    let by = if waits { "write-back" } else { "read repair" };
-                    self.out.note(ProtocolEvent::Contained { by, from: sender });
-                }
-                // Ack even if the value was not stored. That normally means that the replica
-                // already has this version or a newer one.
-                self.out.send(sender, Message::Kept { call, version: versioned.version });
+            Message::Put { call, key, copy, repairs } => {
+                self.on_put(from, call, key, copy, repairs);
             }
             Message::Kept { call, version } => self.on_put_ack(from, call, version),
-            Message::Digest { from: first, to, versions } => {
-                self.on_digest(from, (first, to), &versions);
+            Message::Digest { from: first, to: last, versions } => {
+                self.on_digest(from, &(first..=last), &versions);
             }
             Message::Differences { copies, wanted } => self.on_differences(from, copies, &wanted),
         }
     }
 
+    /// Responds to a coordinator with this replica's value and version of a key.
+    fn on_query(&mut self, from: u16, call: CallId, key: u64) {
+        let stored = self.state.store.get(key);
+        self.out.react(Reaction::Reports(stored.map(|stored| stored.value)));
+        let response = Message::Tell { call, key, copy: stored, made: self.earlier_version(call) };
+        self.out.send(Address::Node(from), response);
+    }
+
+    /// Stores a coordinator's value if it is newer, and acknowledges it.
+    fn on_put(
+        &mut self,
+        from: u16,
+        call: CallId,
+        key: u64,
+        versioned: VersionedValue,
+        is_repair: bool,
+    ) {
+        let sender = Address::Node(from);
+        self.report_if_applied_again(call, key, versioned);
+        let previous = self.state.store.get(key);
+        let is_newer = self.store_if_newer(key, versioned);
+
+        // Tell the UI what happened. If the values conflict, it also shows how the timestamps
+        // compared.
+        if let Some(previous) = previous
+            && previous.value != versioned.value
+        {
+            let is_tie = previous.version.stamp == versioned.version.stamp;
+            self.out.react(Reaction::ComparesTimestamps { held: previous.value, is_newer, is_tie });
+        } else {
+            self.out.react(Reaction::Stores { is_newer });
+        }
+        if is_repair && is_newer {
+            let mechanism =
+                if self.protocol.spec.wait_for_repair { "write-back" } else { "read repair" };
+            self.out.note(ProtocolEvent::Contained { by: mechanism, from: sender });
+        }
+
+        // Ack even if the value was not stored. That normally means that the replica already has
+        // this version or a newer one.
+        self.out.send(sender, Message::Kept { call, version: versioned.version });
+    }
+
     /// Reports a write that this replica is about to store a second time, with a newer version.
-    fn report_repeat(&mut self, call: CallId, key: u64, versioned: VersionedValue) {
+    fn report_if_applied_again(&mut self, call: CallId, key: u64, versioned: VersionedValue) {
         let store = &self.state.store;
-        if (call.attempt > 1 || !self.store.spec.idempotency)
-            && call.key() == versioned.call
+        // A first attempt cannot be a repeat, unless deduplication is off.
+        let may_repeat = call.attempt > 1 || !self.protocol.spec.idempotency;
+        // A read repair carries a value that another request wrote, so it is not a repeat.
+        let is_from_this_request = call.key() == versioned.call;
+        if may_repeat
+            && is_from_this_request
             && store.is_news(key, &versioned)
             && store.version_of(versioned.call).is_some()
         {
@@ -138,6 +197,8 @@ impl Step<'_> {
             self.state.writes_stored += 1;
             self.out.note(ProtocolEvent::Holds(versioned.held(key)));
         }
+        // Even if the value loses, `keep` remembers its request ID, so that a retry of that write
+        // gets the same version.
         if is_newer || self.state.store.version_of(versioned.call).is_none() {
             self.state.store.keep(key, versioned);
             self.out.save(Delta { key, versioned });
@@ -150,16 +211,19 @@ impl Step<'_> {
         &mut self,
         from: u16,
         call: CallId,
-        (key, versioned): (u64, Option<VersionedValue>),
-        made: Option<Version>,
+        key: u64,
+        versioned: Option<VersionedValue>,
+        earlier_version: Option<Version>,
     ) {
         let Some(pending) = self.state.pending.get_mut(&call) else { return };
         if key != pending.op.key() || pending.replies.contains_key(&from) {
             return;
         }
         pending.replies.insert(from, versioned);
-        pending.earlier_version =
-            pending.earlier_version.max(made.filter(|_| self.store.spec.idempotency));
+        if self.protocol.spec.idempotency {
+            pending.earlier_version = pending.earlier_version.max(earlier_version);
+        }
+
         match pending.phase {
             Phase::Querying => self.continue_if_read_quorum(call),
             Phase::Storing(_) => {}
@@ -175,12 +239,12 @@ impl Step<'_> {
     /// but first writes the result back to the replicas if `wait_for_repair` is on.
     fn continue_if_read_quorum(&mut self, call: CallId) {
         let Some(pending) = self.state.pending.get(&call) else { return };
-        if pending.replies.len() < self.store.read_quorum() {
+        if pending.replies.len() < self.protocol.read_quorum() {
             return;
         }
         match pending.op {
             Op::Write { .. } => self.put(call),
-            Op::Read { .. } if self.store.spec.wait_for_repair => self.write_back(call),
+            Op::Read { .. } if self.protocol.spec.wait_for_repair => self.write_back(call),
             Op::Read { .. } => self.answer_read(call),
         }
     }
@@ -189,7 +253,8 @@ impl Step<'_> {
     fn put(&mut self, call: CallId) {
         let Some(pending) = self.state.pending.get(&call) else { return };
         let Op::Write { key, value } = pending.op else { return };
-        // Another attempt of this write may have reached this replica during the version query.
+        // Reuse the version of an earlier attempt, so that a retry does not overwrite later writes.
+        // Check the local store again, because such an attempt may have arrived during the query.
         let earlier = pending.earlier_version.max(self.earlier_version(call));
         let reported = self.newest_value(call);
         let version = earlier.unwrap_or_else(|| self.next_version(key, reported));
@@ -204,21 +269,25 @@ impl Step<'_> {
     /// and `reported` is the newest reply. The new version exceeds both that reply and the locally
     /// stored version, which a concurrent write may have raised in the meantime.
     fn next_version(&mut self, key: u64, reported: Option<VersionedValue>) -> Version {
-        let held = self.state.store.get(key);
-        let above = |stamp: u64| stamp.saturating_add(1);
-        let own = match self.store.spec.stamps {
+        let stored = self.state.store.get(key);
+        let stamp = match self.protocol.spec.stamps {
             TimestampSource::Clock => self.out.now().0,
-            TimestampSource::Counter => above(self.state.highest_stamp),
+            TimestampSource::Counter => self.state.highest_stamp.saturating_add(1),
         };
-        let mut version = Version { stamp: own, by: self.state.me };
-        if let Some(known) = reported.max(held).filter(|_| self.store.spec.ask_first)
-            && known.version.stamp >= own
+        let mut version = Version { stamp, by: self.state.me };
+
+        if self.protocol.spec.ask_first
+            && let Some(newest) = reported.max(stored)
+            && newest.version.stamp >= stamp
         {
-            version.stamp = above(known.version.stamp);
-            self.masked_faults.push(("version query", Address::Node(known.version.by)));
+            version.stamp = newest.version.stamp.saturating_add(1);
+            self.masked_faults
+                .push(MaskedFault { mechanism: "version query", faulty_node: newest.version.by });
         }
-        let is_taken = held.is_some_and(|versioned| versioned.version == version);
-        if is_taken { Version { stamp: above(version.stamp), ..version } } else { version }
+        if stored.is_some_and(|stored| stored.version == version) {
+            version.stamp = version.stamp.saturating_add(1);
+        }
+        version
     }
 
     /// Sends a versioned value to the replicas and waits for W acks.
@@ -228,18 +297,21 @@ impl Step<'_> {
         pending.phase = Phase::Storing(versioned);
         pending.acked.insert(me);
         let is_read = matches!(pending.op, Op::Read { .. });
-        // `has` tests whether a replica reported this version or a newer one. When a read writes
-        // its result back, such replicas count as having acked, and are sent no `Put`.
-        let has = |reported: &Option<VersionedValue>| {
-            reported.is_some_and(|held| held.version >= versioned.version)
-        };
-        let having = pending.replies.iter().filter(|(_, reported)| is_read && has(reported));
-        pending.acked.extend(having.map(|(node, _)| *node));
-        let kept = pending.acked.clone();
-        self.report_repeat(call, key, versioned);
+        // When a read writes its result back, the replicas that reported this version or a newer
+        // one count as having acked, and are sent no `Put`.
+        if is_read {
+            for (node, reported) in &pending.replies {
+                if reported.is_some_and(|reported| reported.version >= versioned.version) {
+                    pending.acked.insert(*node);
+                }
+            }
+        }
+        let acked = pending.acked.clone();
+
+        self.report_if_applied_again(call, key, versioned);
         self.store_if_newer(key, versioned);
         let msg = Message::Put { call, key, copy: versioned, repairs: is_read };
-        for node in self.other_replicas().filter(|node| !kept.contains(node)) {
+        for node in self.other_replicas().filter(|node| !acked.contains(node)) {
             self.out.send(Address::Node(node), msg.clone());
         }
         self.respond_if_acked(call);
@@ -254,14 +326,15 @@ impl Step<'_> {
             return self.out.ignore(Reason::NotWaiting);
         }
         pending.acked.insert(from);
-        self.out.count(Counted::Acks, pending.acked.len(), self.store.write_quorum());
+        self.out.count(Counted::Acks, pending.acked.len(), self.protocol.write_quorum());
         self.respond_if_acked(call);
     }
 
+    /// Responds to the client if a write quorum has stored the value.
     fn respond_if_acked(&mut self, call: CallId) {
         let Some(pending) = self.state.pending.get(&call) else { return };
         let Phase::Storing(versioned) = pending.phase else { return };
-        if pending.acked.len() < self.store.write_quorum() {
+        if pending.acked.len() < self.protocol.write_quorum() {
             return;
         }
         let outcome = match pending.op {
@@ -271,16 +344,19 @@ impl Step<'_> {
         self.finish(call, outcome);
     }
 
-    /// Says what a reply to a query does, before it is counted.
-    fn react_to_reply(&mut self, from: u16, call: CallId, key: u64) {
-        self.out.react(match self.state.pending.get(&call) {
-            Some(it) if it.op.key() != key => Reaction::Ignores(Reason::Invalid),
-            Some(it) if it.phase == Phase::Querying => {
-                let have = it.replies.len() + usize::from(!it.replies.contains_key(&from));
-                Reaction::counts(Counted::Replies, have, self.store.read_quorum())
+    /// Reports to the UI what effect a reply to a query has. Call this before counting the reply.
+    fn report_query_reply(&mut self, from: u16, call: CallId, key: u64) {
+        match self.state.pending.get(&call) {
+            Some(pending) if pending.op.key() != key => self.out.ignore(Reason::Invalid),
+            Some(pending) if pending.phase == Phase::Querying => {
+                let mut reply_count = pending.replies.len();
+                if !pending.replies.contains_key(&from) {
+                    reply_count += 1;
+                }
+                self.out.count(Counted::Replies, reply_count, self.protocol.read_quorum());
             }
-            _ => Reaction::NotesLateReply,
-        });
+            _ => self.out.react(Reaction::NotesLateReply),
+        }
     }
 
     fn finish(&mut self, call: CallId, outcome: Outcome) {
@@ -301,54 +377,75 @@ impl Step<'_> {
         self.out.answer(call, Outcome::Read(newest.map(|versioned| versioned.value)));
         let Some(pending) = self.state.pending.get_mut(&call) else { return };
         pending.phase = Phase::Repairing;
-        let (r, w) = (self.store.read_quorum(), self.store.write_quorum());
-        // Where quorums need not intersect, that is the reason for a stale read, and this is not.
-        let intersect = r + w > usize::from(self.store.nodes) && !self.store.spec.sloppy;
-        if intersect && pending.replies.values().any(|it| *it != newest) {
+
+        self.report_differing_replies(call, newest);
+        self.read_repair(call);
+        self.remove_if_all_responded(call);
+    }
+
+    /// Records in the trace that the replies to a read differ, if they do.
+    fn report_differing_replies(&mut self, call: CallId, newest: Option<VersionedValue>) {
+        let Some(pending) = self.state.pending.get(&call) else { return };
+        // Record the disagreement as a possible cause of a stale read only if quorums always
+        // overlap. If they need not, that alone explains a stale read.
+        let always_overlap = self.protocol.has_overlapping_quorums() && !self.protocol.spec.sloppy;
+        if always_overlap && pending.replies.values().any(|reply| *reply != newest) {
             self.out.decide_on(call, DecisionKind::ReadsUnsettled);
         }
+        // Also record which value won, and one that lost.
         if let Some(VersionedValue { value, .. }) = newest
-            && let Some(other) = pending.replies.values().flatten().find(|it| it.value != value)
+            && let Some(other) =
+                pending.replies.values().flatten().find(|reply| reply.value != value)
         {
             self.out.decide_on(call, DecisionKind::PicksNewest { value, other: other.value });
         }
-        self.read_repair(call);
-        self.remove_if_all_responded(call);
     }
 
     /// Read repair: sends the newest value to the replicas that returned an older one, without
     /// waiting for acks.
     fn read_repair(&mut self, call: CallId) {
-        if !self.store.spec.read_repair {
+        if !self.protocol.spec.read_repair {
             return;
         }
         let Some(newest) = self.newest_value(call) else { return };
         let me = self.state.me;
         let Some(pending) = self.state.pending.get_mut(&call) else { return };
         let key = pending.op.key();
-        let mut old = Vec::new();
+
+        // Mark each stale reply as repaired. This function runs again for every late reply, and
+        // must not repair a replica twice.
+        let mut stale_replicas = Vec::new();
         for (node, reported) in &mut pending.replies {
             if reported.is_none_or(|versioned| versioned.version < newest.version) {
                 *reported = Some(newest);
-                old.push(*node);
+                stale_replicas.push(*node);
             }
         }
-        for node in old {
-            if node == me {
-                if self.store_if_newer(key, newest) {
-                    let from = Address::Node(newest.version.by);
-                    self.out.note(ProtocolEvent::Contained { by: "read repair", from });
-                }
-            } else {
+
+        for node in stale_replicas {
+            if node != me {
                 let msg = Message::Put { call, key, copy: newest, repairs: true };
                 self.out.send(Address::Node(node), msg);
+                continue;
+            }
+            let is_repaired = self.store_if_newer(key, newest);
+            if is_repaired {
+                let from = Address::Node(newest.version.by);
+                self.out.note(ProtocolEvent::Contained { by: "read repair", from });
             }
         }
     }
 
+    /// Forgets an answered read once every replica has replied, because no further reply can need a
+    /// repair.
     fn remove_if_all_responded(&mut self, call: CallId) {
-        let all = usize::from(self.store.nodes);
-        if self.state.pending.get(&call).is_some_and(|pending| pending.replies.len() == all) {
+        let replica_count = usize::from(self.protocol.nodes);
+        if self
+            .state
+            .pending
+            .get(&call)
+            .is_some_and(|pending| pending.replies.len() == replica_count)
+        {
             self.state.pending.remove(&call);
             self.out.disarm(Timer::Patience(call));
         }
@@ -369,40 +466,52 @@ impl Step<'_> {
     /// the request, and the client retries.
     pub(super) fn on_quorum_timeout(&mut self, call: CallId) {
         let Some(pending) = self.state.pending.get(&call) else { return };
-        let (op, phase) = (pending.op, pending.phase);
-        if phase == Phase::Repairing {
+        // The client already has its response, so just stop waiting for late replies.
+        if pending.phase == Phase::Repairing {
             self.state.pending.remove(&call);
             return;
         }
-        let answered = |node: &u16| match phase {
-            Phase::Querying => pending.replies.contains_key(node),
-            _ => pending.acked.contains(node),
-        };
-        if !self.store.spec.sloppy {
-            let silent = Peers::of(self.other_replicas().filter(|node| !answered(node)));
-            self.out.decide_on(call, DecisionKind::TimesOut(Awaited::Replies, silent));
+
+        let mut silent = self.other_replicas().filter(|node| !pending.has_response_from(*node));
+        if self.protocol.spec.sloppy {
+            if let Some(faulty_node) = silent.next() {
+                self.masked_faults.push(MaskedFault { mechanism: "sloppy quorum", faulty_node });
+            }
+            self.respond_without_quorum(call, pending.op, pending.phase);
+        } else {
+            self.out.decide_on(call, DecisionKind::TimesOut(Awaited::Replies, Peers::of(silent)));
             self.state.pending.remove(&call);
-            return;
         }
-        self.out.decide_on(
-            call,
-            DecisionKind::SloppyAnswer { is_write: matches!(op, Op::Write { .. }) },
-        );
-        let silent = self.other_replicas().find(|node| !answered(node));
-        self.masked_faults.extend(silent.map(|node| ("sloppy quorum", Address::Node(node))));
+    }
+
+    /// Responds after a sloppy quorum has timed out: a read returns the newest value so far, and a
+    /// write counts as successful.
+    fn respond_without_quorum(&mut self, call: CallId, op: Op, phase: Phase) {
+        let is_write = matches!(op, Op::Write { .. });
+        self.out.decide_on(call, DecisionKind::SloppyAnswer { is_write });
         self.state.sloppy_responses += 1;
-        match (op, phase) {
-            (Op::Write { .. }, Phase::Querying) => {
-                self.put(call);
-                if self.state.pending.contains_key(&call) {
-                    self.finish(call, Outcome::Written);
-                }
-            }
-            (Op::Write { .. }, _) => self.finish(call, Outcome::Written),
-            (Op::Read { .. }, _) => {
-                let newest = self.newest_value(call);
-                self.finish(call, Outcome::Read(newest.map(|versioned| versioned.value)));
-            }
+        if !is_write {
+            let newest = self.newest_value(call);
+            return self.finish(call, Outcome::Read(newest.map(|versioned| versioned.value)));
+        }
+
+        // A write that is still querying has not been stored yet. Storing it may complete the
+        // request.
+        if phase == Phase::Querying {
+            self.put(call);
+        }
+        if self.state.pending.contains_key(&call) {
+            self.finish(call, Outcome::Written);
+        }
+    }
+}
+
+impl Pending {
+    /// Returns whether a replica has responded in the current phase.
+    fn has_response_from(&self, node: u16) -> bool {
+        match self.phase {
+            Phase::Querying => self.replies.contains_key(&node),
+            Phase::Storing(_) | Phase::Repairing => self.acked.contains(&node),
         }
     }
 }

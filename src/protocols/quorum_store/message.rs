@@ -1,4 +1,11 @@
 //! Messages between quorum store replicas, in protocol order.
+//!
+//! The replica that coordinates a client's request reads with `Ask` and `Tell`, and writes with
+//! `Put` and `Kept`. In the background, replicas reconcile their stores (*anti-entropy*) with
+//! `Digest` and `Differences`.
+//!
+//! Each `MessageKind` describes a message for the trace and the UI. Its `fields` name the numbers
+//! in the message's summary, where `stamp` and `by` are the timestamp and the node of a version.
 
 use super::replica_store::{Version, VersionedValue};
 use crate::protocols::message_facts::Label;
@@ -106,19 +113,16 @@ pub enum Message {
 impl Message {
     /// Returns the message's kind and key fields, for display.
     pub(super) fn trace_summary(&self) -> MessageSummary {
-        let of_copy = |key: u64, versioned: &VersionedValue| {
-            let VersionedValue { version, value, .. } = versioned;
-            [key, *value, version.stamp, u64::from(version.by)]
-        };
         match self {
             Message::Ask { key, .. } => MessageSummary::new(&ASK, [*key, 0, 0, 0]),
             Message::Tell { key, copy: Some(versioned), .. } => {
-                MessageSummary::new(&TELL, of_copy(*key, versioned))
+                MessageSummary::new(&TELL, value_fields(*key, versioned))
             }
             Message::Tell { key, copy: None, .. } => MessageSummary::new(&TELL, [*key, 0, 0, 0]),
-            Message::Put { key, copy: versioned, repairs, .. } => {
-                MessageSummary::new(if *repairs { &REPAIR } else { &PUT }, of_copy(*key, versioned))
-            }
+            Message::Put { key, copy: versioned, repairs, .. } => MessageSummary::new(
+                if *repairs { &REPAIR } else { &PUT },
+                value_fields(*key, versioned),
+            ),
             Message::Kept { version, .. } => {
                 MessageSummary::new(&KEPT, [version.stamp, u64::from(version.by), 0, 0])
             }
@@ -142,6 +146,11 @@ impl Message {
             Message::Ask { .. } | Message::Kept { .. } | Message::Digest { .. } => None,
         }
     }
+}
+
+/// Returns the summary fields of a message that carries a versioned value.
+fn value_fields(key: u64, versioned: &VersionedValue) -> [u64; 4] {
+    [key, versioned.value, versioned.version.stamp, u64::from(versioned.version.by)]
 }
 
 /// Returns the long and short labels that the UI shows for a message, or `None` to use the name of

@@ -16,6 +16,8 @@
 //! | `replica_store.rs` | a replica's local storage |
 //! | `coordinator.rs` | quorum reads and writes, and read repair |
 //! | `anti_entropy.rs` | anti-entropy |
+//! | `diagram.rs` | the table of values and quorums |
+//! | `request_history.rs` | recent requests and their quorums, read from the trace |
 //!
 //! # Quorums
 //!
@@ -32,9 +34,10 @@
 //! (`ask_first`), so that version order matches write order regardless of clocks.
 //!
 //! This holds only for requests that a single coordinator completes. If a client retries a write on
-//! another coordinator that has not seen the first version, the write gets two versions. So it does
-//! if a paused coordinator resumes, and handles the first attempt before the retry's `Put`. The later
-//! version may overwrite an intervening write, because the store has no log to order them.
+//! another coordinator that has not seen the first version, the write gets two versions. The same
+//! happens if a paused coordinator resumes, and handles the first attempt before the retry's `Put`.
+//! The later version may overwrite an intervening write, because the store has no log to order
+//! them.
 //!
 //! # Versions
 //!
@@ -64,6 +67,7 @@ mod diagram;
 pub(crate) mod facts;
 pub(crate) mod message;
 mod replica_store;
+mod request_history;
 #[cfg(test)]
 mod tests;
 
@@ -90,6 +94,8 @@ use crate::sim::{
 pub const PENDING_MAX: usize = 4_096;
 /// Maximum number of keys in one anti-entropy exchange.
 pub const DIGEST_MAX: usize = 512;
+/// What a Byzantine replica adds to a value to forge it.
+const FORGED_VALUE_OFFSET: u64 = 1 << 40;
 
 /// The source of version timestamps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -105,7 +111,7 @@ pub enum TimestampSource {
 /// Configuration of a quorum store.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch that a reader turns by name")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch that users set by name")]
 pub struct QuorumSpec {
     /// R: the number of replicas that must respond to a read. Defaults to a majority.
     pub read: Option<u16>,
@@ -308,6 +314,11 @@ impl QuorumStore {
     pub fn write_quorum(&self) -> usize {
         usize::from(self.spec.write_size(self.nodes))
     }
+
+    /// Returns whether R + W > n, so that every read quorum overlaps every write quorum.
+    fn has_overlapping_quorums(&self) -> bool {
+        self.read_quorum() + self.write_quorum() > usize::from(self.nodes)
+    }
 }
 
 impl Protocol for QuorumStore {
@@ -319,19 +330,20 @@ impl Protocol for QuorumStore {
 
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<QuorumStore>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
-        if let Some(shelf) = disk {
-            let held: Vec<StoredVersion> =
-                shelf.from(0).map(|(key, versioned)| versioned.held(key)).collect();
-            out.note(ProtocolEvent::Found(held.into()));
+        if let Some(disk) = disk {
+            let on_disk: Vec<StoredVersion> =
+                disk.from(0).map(|(key, versioned)| versioned.held(key)).collect();
+            out.note(ProtocolEvent::Found(on_disk.into()));
         }
         out.note(ProtocolEvent::Role { role: Role::Member, epoch: 0 });
         out.arm(Timer::Reconcile, self.spec.anti_entropy.0.clone());
-        let held = disk.cloned().unwrap_or_default();
+
+        let store = disk.cloned().unwrap_or_default();
         State {
             me,
-            writes_stored: held.len() as u64,
-            highest_stamp: held.highest_stamp(),
-            store: held,
+            writes_stored: store.len() as u64,
+            highest_stamp: store.highest_stamp(),
+            store,
             pending: BTreeMap::new(),
             sloppy_responses: 0,
             next_peer: me,
@@ -340,7 +352,7 @@ impl Protocol for QuorumStore {
     }
 
     fn step(&self, state: &mut State, event: Event<QuorumStore>, out: &mut Outbox<QuorumStore>) {
-        let mut step = Step { store: self, state, out, masked_faults: Vec::new() };
+        let mut step = Step { protocol: self, state, out, masked_faults: Vec::new() };
         match event {
             Event::Request { call, op } => step.on_client_request(call, op),
             Event::Deliver { from: Address::Node(from), msg } => step.deliver(from, msg),
@@ -348,7 +360,7 @@ impl Protocol for QuorumStore {
             Event::Timeout(Timer::Reconcile) => step.start_anti_entropy(),
             Event::Deliver { .. } | Event::Saved(_) => {}
         }
-        step.emit_contained();
+        step.report_masked_faults();
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -358,12 +370,15 @@ impl Protocol for QuorumStore {
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
         for (call, pending) in &state.pending {
             let Phase::Storing(sent) = pending.phase else { continue };
-            if state.store.get(pending.op.key()).is_none_or(|held| held.version < sent.version) {
+            if state.store.get(pending.op.key()).is_none_or(|stored| stored.version < sent.version)
+            {
                 return Some("a coordinator stores each version that it counts as acknowledged");
             }
             if sent.version.stamp > state.highest_stamp {
                 return Some("no version in use is above the highest timestamp seen");
             }
+            // With deduplication, a write for which no earlier attempt was reported must keep the
+            // version that the coordinator has recorded for it.
             let is_first_version = self.spec.idempotency
                 && matches!(pending.op, Op::Write { .. })
                 && pending.earlier_version.is_none();
@@ -375,21 +390,24 @@ impl Protocol for QuorumStore {
         None
     }
 
+    /// Fills in the status that all protocols share. There is no log, so both `length` and
+    /// `decided` are the number of writes that this replica has stored.
     fn glance(&self, state: &State) -> NodeStatus {
-        let kept = state.writes_stored;
-        NodeStatus { role: Role::Member, length: kept, decided: kept, ..NodeStatus::default() }
+        let writes = state.writes_stored;
+        NodeStatus { role: Role::Member, length: writes, decided: writes, ..NodeStatus::default() }
     }
 
     fn report(&self, state: &State, _: usize) -> Report {
-        let (nodes, spec) = (self.nodes, &self.spec);
-        let (read, write) = (self.read_quorum(), self.write_quorum());
-        let meet = if read + write > usize::from(nodes) { "always" } else { "may not" };
-        let stamps = match spec.stamps {
+        let nodes = self.nodes;
+        let read = self.read_quorum();
+        let write = self.write_quorum();
+        let certainty = if self.has_overlapping_quorums() { "always" } else { "may not" };
+        let stamps = match self.spec.stamps {
             TimestampSource::Clock => "from its clock",
             TimestampSource::Counter => "from its counter",
         };
         let mut rows = vec![
-            ("quorums", format!("R = {read}, W = {write} of {nodes}: they {meet} overlap")),
+            ("quorums", format!("R = {read}, W = {write} of {nodes}: they {certainty} overlap")),
             ("versions", stamps.to_owned()),
             ("max version", state.highest_stamp.to_string()),
             ("keys", state.store.len().to_string()),
@@ -427,8 +445,8 @@ impl Protocol for QuorumStore {
 
     /// Returns the message that a Byzantine replica sends instead of `msg`, by `LieKind`:
     ///
-    /// - `Value` sends a made-up value with a higher version.
-    /// - `Contrary` sends a made-up value with the real version, so version checks miss it.
+    /// - `Value` sends a fabricated value with a higher version.
+    /// - `Contrary` sends a fabricated value with the real version, so version checks miss it.
     /// - `Denial` claims to have no data.
     fn forge(
         &self,
@@ -437,32 +455,37 @@ impl Protocol for QuorumStore {
         _: Address,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
-        let mut lie = msg.clone();
+        let mut forged = msg.clone();
         if signer.lie_kind() == LieKind::Denial {
-            match &mut lie {
-                Message::Tell { copy: versioned, made, .. } => (*versioned, *made) = (None, None),
+            match &mut forged {
+                Message::Tell { copy, made: earlier_version, .. } => {
+                    *copy = None;
+                    *earlier_version = None;
+                }
                 Message::Digest { versions, .. } => versions.clear(),
                 Message::Differences { copies, .. } => copies.clear(),
                 Message::Ask { .. } | Message::Put { .. } | Message::Kept { .. } => return None,
             }
-            return Some(lie);
+            return Some(forged);
         }
-        let versioned = lie.versioned_mut()?;
-        versioned.value = versioned.value.wrapping_add(1 << 40);
+
+        let versioned = forged.versioned_mut()?;
+        versioned.value = versioned.value.wrapping_add(FORGED_VALUE_OFFSET);
         if signer.lie_kind() == LieKind::Value {
             versioned.version.stamp = versioned.version.stamp.saturating_add(1);
         }
-        Some(lie)
+        Some(forged)
     }
 
     fn flip(what: Flip<'_, QuorumStore>, bit: u64) -> bool {
         match what {
-            Flip::Msg(msg) => msg.versioned_mut().is_some_and(|versioned| {
-                versioned.value ^= 1 << (bit % 32);
+            Flip::Msg(msg) => {
+                let Some(versioned) = msg.versioned_mut() else { return false };
+                versioned.flip_bit(bit);
                 true
-            }),
+            }
             Flip::State(state) => state.store.flip_bit(bit),
-            Flip::Stable(shelf) => shelf.flip_bit(bit),
+            Flip::Stable(disk) => disk.flip_bit(bit),
         }
     }
 }

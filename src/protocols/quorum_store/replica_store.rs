@@ -1,5 +1,9 @@
 //! A replica's local storage: the newest version of each key, and recent request IDs for
 //! deduplication.
+//!
+//! The highest version wins. A retried write must therefore reuse the version of its first attempt,
+//! or it could overwrite a later write. A `call` here is a request ID packed into a `u64`, with the
+//! client in the high 32 bits and the request's serial number in the low 32.
 
 use std::collections::VecDeque;
 
@@ -9,7 +13,7 @@ use crate::sim::{Address, CallId, StoredVersion};
 
 /// Maximum number of keys per replica. Writes that would add more are not stored.
 pub const KEYS_MAX: usize = 1_000_000;
-/// Number of request IDs remembered per client.
+/// Number of request IDs remembered per client: twice as many as a client can have in progress.
 pub const CALLS_KEPT: usize = 2 * CallId::OPEN_MAX;
 
 /// The version of a value, ordered by timestamp and then by node ID.
@@ -38,6 +42,7 @@ type RecentWrites = VecDeque<(u64, Version)>;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ReplicaStore {
     values: OrdMap<u64, VersionedValue>,
+    /// Keyed by client.
     recent_writes: OrdMap<u64, RecentWrites>,
 }
 
@@ -63,7 +68,7 @@ impl ReplicaStore {
 
     /// Returns the version assigned to a request's write, if known.
     pub fn version_of(&self, call: u64) -> Option<Version> {
-        let calls = self.recent_writes.get(&(call >> 32))?;
+        let calls = self.recent_writes.get(&client_of(call))?;
         calls.iter().rev().find(|(known, _)| *known == call).map(|(_, version)| *version)
     }
 
@@ -71,7 +76,7 @@ impl ReplicaStore {
     /// is new and the store is not full.
     pub fn is_news(&self, key: u64, versioned: &VersionedValue) -> bool {
         match self.values.get(&key) {
-            Some(held) => versioned.version > held.version,
+            Some(stored) => versioned.version > stored.version,
             None => self.values.len() < KEYS_MAX,
         }
     }
@@ -85,7 +90,7 @@ impl ReplicaStore {
         if self.version_of(versioned.call).is_some() {
             return;
         }
-        let calls = self.recent_writes.entry(versioned.call >> 32).or_default();
+        let calls = self.recent_writes.entry(client_of(versioned.call)).or_default();
         calls.push_back((versioned.call, versioned.version));
         if calls.len() > CALLS_KEPT {
             calls.pop_front();
@@ -100,18 +105,26 @@ impl ReplicaStore {
     /// Simulates corruption by flipping one bit of one stored value. Returns `false` if the store
     /// is empty.
     pub(super) fn flip_bit(&mut self, bit: u64) -> bool {
-        let count = self.len() as u64;
-        let Some(key) = (bit / 32).checked_rem(count) else { return false };
-        let Some(key) = self.values.keys().nth(key as usize).copied() else { return false };
-        let versioned = self.values.get_mut(&key);
-        versioned.is_some_and(|versioned| {
-            versioned.value ^= 1 << (bit % 32);
-            true
-        })
+        // `bit / 32` selects the value, and `bit % 32` the bit within it.
+        let Some(index) = (bit / 32).checked_rem(self.len() as u64) else { return false };
+        let Some(key) = self.values.keys().nth(index as usize).copied() else { return false };
+        let Some(versioned) = self.values.get_mut(&key) else { return false };
+        versioned.flip_bit(bit);
+        true
     }
 }
 
+/// Returns the client's part of a request ID that `CallId::key` has packed.
+const fn client_of(call: u64) -> u64 {
+    call >> 32
+}
+
 impl VersionedValue {
+    /// Simulates corruption by flipping one of the low 32 bits of the value.
+    pub(super) const fn flip_bit(&mut self, bit: u64) {
+        self.value ^= 1 << (bit % 32);
+    }
+
     /// Returns this versioned value of `key` in the form that trace events record.
     pub const fn held(&self, key: u64) -> StoredVersion {
         let version = (self.version.stamp, Address::Node(self.version.by));

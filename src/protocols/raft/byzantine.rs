@@ -73,7 +73,8 @@ fn forge_denial(state: &State, msg: &Message) -> Option<Message> {
     })
 }
 
-/// Flips a bit in a stored or replicated value, or inverts a vote.
+/// Flips a bit in a stored or replicated value, or inverts a vote. Returns whether there was
+/// anything to corrupt. In memory, the log is corrupted only if the store has no value to flip.
 pub(super) fn flip_bit(what: Flip<'_, Raft>, bit: u64) -> bool {
     match what {
         Flip::State(state) => state.store.flip(bit) || state.log.flip_bit(bit),

@@ -1,10 +1,17 @@
 //! Client requests, including reads that bypass the log (§8; Raft dissertation ch. 6).
+//!
+//! A write is appended to the log, and answered once it is applied. With `read_index` on, a read
+//! waits in a queue until a majority has acked a *heartbeat round* (a numbered broadcast of
+//! heartbeats) that began after the read arrived. This proves that the node was still the leader.
+//!
+//! `out.answer` responds to the client. The other calls on `out` only explain the node's behaviour
+//! to the UI. `call` is the ID of a request.
 
 use super::READS_MAX;
 use super::event_handlers::Step;
 use super::log::{Entries, Entry};
 use super::state::WaitingRead;
-use crate::protocols::common::kv_store::{Applied, Command, ordering};
+use crate::protocols::common::kv_store::{Applied, Command, append_reaction};
 use crate::sim::{CallId, DecisionKind, Op, Outcome, Reaction, Reason, Role};
 
 impl Step<'_> {
@@ -32,6 +39,8 @@ impl Step<'_> {
         let deduplicates = self.raft.spec.idempotency;
         if deduplicates && let Some(applied) = self.state.store.known(call) {
             self.out.ignore_duplicate(call);
+            // Repeat the earlier response, unless the request is so old that the store has
+            // forgotten its outcome.
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied {
                 self.out.answer(call, outcome);
             }
@@ -40,7 +49,8 @@ impl Step<'_> {
 
         let command = Command { call, op, once: deduplicates };
         let log = &self.state.log;
-        self.out.react(ordering(command, log.last_index() + 1, |index| log.get(index)?.command));
+        self.out
+            .react(append_reaction(command, log.last_index() + 1, |index| log.get(index)?.command));
         let entry = Entry { term: self.state.term, command: Some(command) };
         self.append_and_replicate(Entries::one(entry));
     }
@@ -65,6 +75,7 @@ impl Step<'_> {
         self.state.reads.push_back(WaitingRead { call, key, index, round });
         if is_only_read {
             self.begin_round();
+            // A leader that is a majority by itself needs no acks, and can respond at once.
             self.serve_reads();
         }
     }

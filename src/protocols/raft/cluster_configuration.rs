@@ -116,6 +116,8 @@ impl Members {
         let reached = |group: Group| {
             let known = group.iter().filter_map(|node| numbers.get(usize::from(node) - 1));
             let mut known: SmallVec<[u64; 16]> = known.copied().collect();
+            // In descending order, a majority has reached the value at rank `majority`: with 9, 7,
+            // 5, 3 and 1, three of five nodes have reached 5.
             known.sort_unstable_by(|a, b| b.cmp(a));
             known.get(usize::from(group.majority()) - 1).copied().unwrap_or(0)
         };
@@ -145,6 +147,7 @@ impl Members {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct MembershipSchedule {
+    /// Each configuration's start time and members, in order of time.
     lists: Vec<(Span, Vec<Address>)>,
     /// Index in `lists` of the configuration that the operator currently wants.
     #[serde(skip)]

@@ -1,40 +1,58 @@
-//! Each node's own term, vote and log, and the votes that a candidate has counted.
+//! The table of each Raft node's term, vote and log, and of the votes that a candidate has counted.
+//!
+//! There is one row per node, with these columns:
+//!
+//! - `term` and `voted`: the node's term, and the candidate that it voted for.
+//! - `votes`: the votes that it has received, unless it is a follower. The column is blank if the
+//!   scenario has a membership schedule.
+//! - `log`: the last entries. `2` is an entry of term 2 without a value, and `2:A` one that writes
+//!   the value named `A`.
+//! - `k1`: the applied value of key 1 (`CARD_KEY`), if any of the last entries is a write.
+//!
+//! A `Moment` is a read-only view of all nodes at one point in the run.
 
 use std::ops::RangeInclusive;
 
 use super::log::Entry;
 use super::{Raft, State};
-use crate::protocols::common::diagram::{CARD_KEY, Cell, Column, Diagram, Moment, Tone, names};
+use crate::protocols::common::diagram::{
+    CARD_KEY, Cell, Column, Diagram, LogEntry, Moment, Tone, names,
+};
 use crate::protocols::common::vote_set::majority;
 use crate::sim::{Address, Op, ProcessState, Role};
 
 /// The most entries of a log that are shown.
 const ENTRIES: u64 = 12;
-/// Of a log that has writes, fewer fit, because each has its value too.
+/// The most entries that are shown if they include writes, whose values make them wider.
 const ENTRIES_WITH_VALUES: u64 = 6;
 
 /// Says which nodes are leaders, if there are several.
 fn rival_leaders(moment: &Moment<'_>) -> Option<String> {
     let states = moment.states::<Raft>()?;
     let leads = |node: &u16| {
-        states.state(*node).role == Role::Leader && moment.life(*node) != ProcessState::Down
+        states.state(*node).role == Role::Leader
+            && moment.process_state(*node) != ProcessState::Down
     };
-    let leaders: Vec<u16> = moment.all().filter(leads).collect();
+    let leaders: Vec<u16> = moment.node_numbers().filter(leads).collect();
     (leaders.len() > 1)
         .then(|| format!("{} each take themselves for the leader. ", names(&leaders)))
 }
 
+/// Builds the table and its caption. Returns `None` if the nodes do not run Raft.
 pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Raft>()?;
-    let last = moment.all().map(|node| states.state(node).log.last_index()).max()?;
+    let last = moment.node_numbers().map(|node| states.state(node).log.last_index()).max()?;
     let tail = |count: u64| last.saturating_sub(count) + 1..=last;
-    let has_values = moment.all().any(|node| has_write(states.state(node), tail(ENTRIES)));
+    let has_values = moment.node_numbers().any(|node| has_write(states.state(node), tail(ENTRIES)));
     let shown = tail(if has_values { ENTRIES_WITH_VALUES } else { ENTRIES });
 
-    let logs: Vec<_> =
-        moment.all().map(|node| log_labels(moment, states.state(node), shown.clone())).collect();
+    let logs: Vec<_> = moment
+        .node_numbers()
+        .map(|node| log_labels(moment, states.state(node), shown.clone()))
+        .collect();
     let logs = Cell::logs(&logs);
-    // A change of members has two majorities, which one count would not show.
+    // Count votes only if the membership is fixed. During a membership change, a candidate may need
+    // two majorities, which one count cannot show.
     let has_fixed_members = states.protocol().spec.members.is_empty();
     let quorum = has_fixed_members.then(|| majority(moment.nodes.len() as u16));
     let row = |node: u16| {
@@ -42,7 +60,7 @@ pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
         let mut cells = vec![
             Cell::plain(state.term),
             state.vote.map_or_else(Cell::none, |vote| Cell::plain(Address::Node(vote))),
-            votes_cell(state, moment.life(node), quorum),
+            votes_cell(state, moment.process_state(node), quorum),
             logs[usize::from(node - 1)].clone(),
         ];
         if has_values {
@@ -79,12 +97,17 @@ fn log_labels(
     moment: &Moment<'_>,
     state: &State,
     indexes: RangeInclusive<u64>,
-) -> Vec<Option<(String, bool)>> {
+) -> Vec<Option<LogEntry>> {
     let label = |entry: Entry| match written_value(entry) {
         Some(value) => format!("{}:{}", entry.term, moment.names.value(value)),
         None => entry.term.to_string(),
     };
-    indexes.map(|index| Some((label(state.log.get(index)?), index <= state.commit))).collect()
+    indexes
+        .map(|index| {
+            let text = label(state.log.get(index)?);
+            Some(LogEntry { text, is_committed: index <= state.commit })
+        })
+        .collect()
 }
 
 fn votes_cell(state: &State, process: ProcessState, quorum: Option<u16>) -> Cell {
@@ -102,6 +125,7 @@ fn applied_cell(moment: &Moment<'_>, state: &State) -> Cell {
     }
 }
 
+/// Returns the headings, each with the usual width of its cells in characters.
 fn columns(first_shown: u64, has_values: bool) -> Vec<Column> {
     let log_heading =
         if first_shown > 1 { format!("log from {first_shown}") } else { "log".to_owned() };

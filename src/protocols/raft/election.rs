@@ -1,5 +1,15 @@
 //! Leader election, which gives each term at most one leader (§5.2, §5.4.1; Raft dissertation
 //! §4.2.3, §9.6).
+//!
+//! A node whose election timer expires goes through these roles. It skips the pre-vote unless
+//! `pre_vote` is on.
+//!
+//! ```text
+//! Follower --timeout--> PreCandidate --majority of pre-votes--> Candidate --majority--> Leader
+//! ```
+//!
+//! `out.note`, `out.decide`, `out.react`, `out.ignore` and `report_containment` only explain the
+//! node's behaviour to the UI and the invariant checks. They do not affect the protocol.
 
 use super::Timer;
 use super::event_handlers::Step;
@@ -22,9 +32,11 @@ impl Step<'_> {
             return;
         }
         if !self.may_campaign() {
-            // This node keeps its leader for redirects, but must stop protecting it: a candidate
-            // with a newer configuration may need its vote. The timer decides this, because after a
-            // backward clock step the last heartbeat can look recent for hours.
+            // This node is not a voter, and knows of no uncommitted membership change, so it starts
+            // no election. It remembers the leader, to redirect clients. But it must stop ignoring
+            // vote requests (see `ignores_candidates`), because a candidate with a newer
+            // configuration may need its vote. Mark the timeout instead of relying on the clock:
+            // after a backward clock step, the last heartbeat can look recent for hours.
             self.state.heard_at = TIMED_OUT;
             return;
         }
@@ -49,6 +61,7 @@ impl Step<'_> {
         }
     }
 
+    /// Records in the trace which voters had not granted their vote when the election timed out.
     fn report_missing_votes(&mut self) {
         let is_missing =
             |node: &u16| self.should_request_vote(*node) && !self.state.voters.contains(*node);
@@ -98,6 +111,7 @@ impl Step<'_> {
         // complete.
         self.send_to_voters(&request);
         self.record_vote(me);
+        // Without `sync_first`, the node counts its own vote without waiting for the disk.
         if !self.raft.spec.sync_first {
             self.on_vote_reply(me, self.state.term, true);
         }
@@ -122,11 +136,11 @@ impl Step<'_> {
     pub(super) fn on_pre_vote(&mut self, from: u16, proposed_term: u64, log: LogEnd) {
         let mut granted = false;
         if proposed_term < self.state.term {
-            self.refuse_vote(from, "term check", Refusal::OldEpoch);
+            self.report_refusal(from, "term check", Refusal::OldEpoch);
         } else if log < self.state.log_end() {
-            self.refuse_vote(from, "pre-vote", Refusal::LogBehind);
+            self.report_refusal(from, "pre-vote", Refusal::LogBehind);
         } else if self.has_recent_leader() {
-            self.refuse_vote(from, "pre-vote", Refusal::LeaderAlive);
+            self.report_refusal(from, "pre-vote", Refusal::LeaderAlive);
         } else {
             self.out.react(Reaction::GrantsPreVote);
             granted = true;
@@ -152,19 +166,20 @@ impl Step<'_> {
     /// Handles a `RequestVote` (§5.2, §5.4.1).
     pub(super) fn on_request_vote(&mut self, from: u16, term: u64, log: LogEnd) {
         let granted = if term < self.state.term {
-            self.refuse_vote(from, "term check", Refusal::OldEpoch);
+            self.report_refusal(from, "term check", Refusal::OldEpoch);
             false
         } else if let Some(vote) = self.state.vote.filter(|vote| *vote != from) {
             // Refuse a second candidate in the same term. Any two majorities share a voter, so one
             // vote per term allows at most one leader (§5.2).
-            self.refuse_vote(from, "one vote a term", Refusal::VotedFor(Address::Node(vote)));
+            self.report_refusal(from, "one vote a term", Refusal::VotedFor(Address::Node(vote)));
             false
         } else if log < self.state.log_end() {
             // Refuse a candidate whose log is less up to date than this node's. This keeps a
             // candidate that lacks a committed entry from winning a majority (§5.4.1).
-            self.refuse_vote(from, "election restriction", Refusal::LogBehind);
+            self.report_refusal(from, "election restriction", Refusal::LogBehind);
             false
         } else {
+            // A repeated request from the same candidate is granted again, without a disk write.
             if self.state.vote.is_none() {
                 self.set_term_and_vote(term, Some(from));
                 self.record_vote(from);
@@ -178,7 +193,8 @@ impl Step<'_> {
 
     fn count_vote(&mut self, from: u16) {
         self.state.voters.insert(from);
-        // A joint configuration needs a majority of each of its groups, which one number cannot say.
+        // Report the tally, such as 2 of 3 votes needed. A joint configuration needs a majority of
+        // each of its two groups, so report the vote without a tally.
         self.out.react(match self.members() {
             Some(members) if members.is_joint() => Reaction::NotesVote,
             members => {
@@ -188,7 +204,9 @@ impl Step<'_> {
         });
     }
 
-    fn refuse_vote(&mut self, candidate: u16, rule: &'static str, why: Refusal) {
+    /// Records in the trace that the safeguard named `rule` refused a vote. The caller sends the
+    /// reply. A candidate that refuses a rival because it has already voted reports a split vote.
+    fn report_refusal(&mut self, candidate: u16, rule: &'static str, why: Refusal) {
         let candidate = Address::Node(candidate);
         self.report_containment(rule, candidate);
         self.out.decide(match why {
@@ -228,10 +246,13 @@ impl Step<'_> {
         self.state.peers = vec![peer; usize::from(self.raft.nodes)];
         self.state.round = 1;
         self.state.term_start = next;
-        self.state.settled = self.configuration_index() <= self.state.commit;
+        let is_change_uncommitted = self.configuration_index() > self.state.commit;
+        self.state.set_replicates_to_removed(is_change_uncommitted);
         self.out.disarm(Timer::Election);
         self.arm_heartbeat();
         self.arm_check_quorum();
+        // A scenario can turn off the no-op below. Reads and membership changes then do not wait
+        // for an entry of this term, and the leader announces itself with a heartbeat.
         if !self.out.follows(rules::LEADER_NO_OP) {
             self.state.term_start = 0;
             return self.begin_round();

@@ -3,6 +3,14 @@
 //! A handler updates the state in memory and then writes to disk once, before the first message
 //! that depends on the change (figure 2). The simulator holds back messages that follow a write
 //! until the write is durable.
+//!
+//! Besides sending messages and arming timers, a handler explains itself through its outbox, `out`.
+//! These calls do not affect the protocol:
+//!
+//! - `note` adds a protocol event to the *trace*, the simulator's record of the run, which the
+//!   invariant checks read.
+//! - `decide` records a choice that the node made, such as stepping down.
+//! - `react` and `ignore` report what the node did with the current message.
 
 use smallvec::SmallVec;
 
@@ -59,6 +67,7 @@ impl<'a> Step<'a> {
 
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.raft.nodes) else { return };
+        // Any message from a former leader ends the suspicion that it has failed.
         if self.state.suspected.contains(&from) {
             self.state.suspected.remove(&from);
             self.out.note(ProtocolEvent::Trusts(from));
@@ -111,8 +120,9 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Handles the completion of a disk write.
+    /// Handles the completion of a disk write. It and all earlier writes are now durable.
     fn on_saved(&mut self, write_id: WriteId) {
+        // Emit the trace events of the votes that were waiting for this write.
         self.state.deferred_votes().say(write_id, self.out);
         let synced_before = self.state.synced;
         while let Some((_, index)) = self.state.saves.pop_front_if(|(write, _)| *write <= write_id)
@@ -120,10 +130,12 @@ impl<'a> Step<'a> {
             self.state.synced = self.state.synced.max(index);
         }
         match self.state.role {
+            // The candidate's vote for itself counts once it is on disk.
             Role::Candidate if write_id >= self.state.own_vote => {
                 let me = self.state.me;
                 self.on_vote_reply(me, self.state.term, true);
             }
+            // The leader's own copy of the new entries may complete a majority.
             Role::Leader if self.state.synced > synced_before => self.advance_commit(),
             _ => {}
         }
@@ -143,6 +155,7 @@ impl<'a> Step<'a> {
                 if node == me { counts_leader } else { predicate(self.state.peer(node)) }
             });
         }
+        // `peers` has an element for the leader too, which must be skipped.
         let count = |peers: &[Peer]| peers.iter().filter(|peer| predicate(peer)).count();
         let own_index = usize::from(me) - 1;
         let followers =
@@ -215,6 +228,12 @@ impl<'a> Step<'a> {
     /// Sets the role and emits it to the trace.
     pub fn set_role(&mut self, role: Role) {
         self.state.role = role;
+        self.report_role();
+    }
+
+    /// Emits the node's role to the trace. A follower that is not a voter is reported as a
+    /// `Listener`, so the reported role can change while `state.role` does not.
+    pub fn report_role(&mut self) {
         let reported_role = self.raft.role(self.state);
         self.state.set_reported_role(reported_role);
         self.out.note(ProtocolEvent::Role { role: reported_role, epoch: self.state.term });
@@ -229,6 +248,7 @@ impl<'a> Step<'a> {
     /// Removes all log entries after index `last` (§5.3).
     pub fn truncate(&mut self, last: u64) {
         self.state.log.truncate(last);
+        // The removed entries no longer count as durable, even when a pending write completes.
         self.state.synced = self.state.synced.min(last);
         for (_, index) in &mut self.state.saves {
             *index = (*index).min(last);

@@ -1,4 +1,8 @@
 //! The facts that Raft declares to the rest of the program.
+//!
+//! The UI and the analyses work with any protocol, so they look up what is specific to Raft in
+//! `FACTS`, a table of constants and callbacks. Most callbacks see only the trace, in which a
+//! message is a `MessageSummary`: its kind and four numbers, laid out by `Message::detail`.
 
 use std::any::Any;
 
@@ -6,11 +10,11 @@ use super::log::Entry;
 use super::message::{APPEND_REFUSAL, HEARTBEAT, Message, PRE_VOTE_REPLY, VOTE};
 use super::{Raft, RaftSpec};
 use crate::mechanisms::rules;
-use crate::protocols::common::diagram::{Moment, Storage};
+use crate::protocols::common::diagram::{LoggedWrite, Moment, Storage};
 use crate::protocols::common::kv_store::Command;
 use crate::protocols::common::topic::Topic;
 use crate::protocols::common::vote_set::majority;
-use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose, is};
+use crate::protocols::facts::{Facts, Leadership, Notice, Quorum, Sign, TimerPurpose, has_kind};
 use crate::protocols::message_facts::{MessageFacts, Payload, Phase, Purpose, Tally};
 use crate::sim::names::{Contents, Item};
 use crate::sim::{Address, EventKind, MessageSummary, Op, ProtocolEvent, Record, Role};
@@ -29,7 +33,7 @@ pub(crate) static FACTS: Facts = Facts {
     timer_names: &["election timeout", "heartbeat", "check quorum"],
     rules: &[rules::LEADER_NO_OP, rules::COMMIT_OWN_TERM],
     deciding_fields: &["term"],
-    own_state: super::diagram::own_state,
+    detailed_diagram: super::diagram::own_state,
     topic: Topic::of_log_entry,
     waits: &[("election timeout", "a leader's heartbeat")],
     ..Facts::NEUTRAL
@@ -49,6 +53,7 @@ pub(crate) fn quorum_of(voters: Vec<Address>) -> Quorum {
     Quorum { voters, needed, to_read: needed, to_elect: needed, phases: [needed; 2] }
 }
 
+/// Returns the writes in a node's log, and the writes and the vote on its disk.
 fn storage(moment: &Moment<'_>, node: u16) -> Option<Storage> {
     let states = moment.states::<Raft>()?;
     let state = states.state(node);
@@ -58,7 +63,7 @@ fn storage(moment: &Moment<'_>, node: u16) -> Option<Storage> {
     for (entry, index) in state.log.iter().zip(1..) {
         if let Some((_, value)) = written_key_and_value(entry) {
             let is_committed = index <= state.commit;
-            log.push((value, is_committed));
+            log.push(LoggedWrite { value, is_committed });
         }
     }
     let disk_entries = disk.iter().flat_map(|disk| disk.log.iter());
@@ -77,13 +82,17 @@ fn written_key_and_value(entry: &Entry) -> Option<(u64, u64)> {
     }
 }
 
+/// Returns whether a message grants a vote or a pre-vote. The values of a `Vote` start with `[term,
+/// granted]`, and those of a `PreVoteReply` with `[term, asked, granted]`.
 fn is_granted_vote(message: &MessageSummary) -> bool {
     match message.values {
-        [_, granted, ..] if is(message, &VOTE) => granted == 1,
-        [_, _, granted, _] => is(message, &PRE_VOTE_REPLY) && granted == 1,
+        [_, granted, ..] if has_kind(message, &VOTE) => granted == 1,
+        [_, _, granted, _] => has_kind(message, &PRE_VOTE_REPLY) && granted == 1,
     }
 }
 
+/// Returns how a trace record shows that a node noticed a fault, if it does. Raft adds two signs to
+/// the common ones: a leader loses its quorum, or meets another leader of its own term.
 fn notices(record: &Record) -> Option<Notice> {
     let sign = match record.what {
         EventKind::Noted(ProtocolEvent::Contained { by: "check quorum", .. }) => Sign::LostQuorum,
@@ -93,8 +102,10 @@ fn notices(record: &Record) -> Option<Notice> {
     Notice::at(record, None, sign)
 }
 
+/// Describes a message for the UI: why it was sent (`purpose`), and how it counts towards a quorum
+/// (`tally`). `cause` is the message that it responds to, if any.
 fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageFacts {
-    let responds_to = |kind| cause.is_some_and(|cause| is(cause, kind));
+    let responds_to = |kind| cause.is_some_and(|cause| has_kind(cause, kind));
     let term = |summary: &MessageSummary| summary.values[0];
     let mut facts = MessageFacts::default();
     let commit = message.kind.fields.iter().position(|field| *field == "commit");
@@ -106,12 +117,15 @@ fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageF
             facts.candidacy = Some(term(message));
         }
         "Vote" | "PreVoteReply" => {
-            let caption = if is(message, &VOTE) { "quorum: elected" } else { "quorum reached" };
+            let caption =
+                if has_kind(message, &VOTE) { "quorum: elected" } else { "quorum reached" };
             facts.tally = is_granted_vote(message).then_some(Tally::Reply { caption });
             facts.is_label_complete = true;
         }
+        // The leader resends entries to repair a follower's log.
         "AppendEntries" if responds_to(&APPEND_REFUSAL) => facts.purpose = Purpose::Upkeep,
         "AppendEntries" => {
+            // Count acks towards a quorum only if a client's request caused the append.
             let is_for_client = cause.is_some_and(|cause| cause.asks().is_some());
             facts.tally = is_for_client.then_some(Tally::Request(Phase::Store));
             facts.payload = Some(Payload::Cause);
@@ -121,6 +135,7 @@ fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageF
             facts.purpose = Purpose::Acknowledgement;
             facts.tally = Some(Tally::Reply { caption: "quorum: committed" });
         }
+        // The follower has a newer term than the leader that sent the request.
         "AppendRefusal" if cause.is_some_and(|request| term(request) < term(message)) => {
             facts.purpose = Purpose::Recovery;
             facts.remark = Some("stale term");
@@ -136,6 +151,8 @@ fn message(message: &MessageSummary, cause: Option<&MessageSummary>) -> MessageF
     facts
 }
 
+/// Lists the client operations in an `AppendEntries`, so that the UI can name them. The first item
+/// counts as what the message is about, so writes come before reads.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
     let Message::AppendEntries { entries, .. } = message.downcast_ref()? else { return None };
     let commands = || entries.as_slice().iter().filter_map(|entry| entry.command);

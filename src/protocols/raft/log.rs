@@ -1,4 +1,8 @@
 //! The replicated log. Entries are indexed from 1, and their terms never decrease.
+//!
+//! A membership change is stored as a no-op entry. Its *configuration* (the new set of voters) is
+//! kept in a separate list, under the index of that entry. `Log` and `Entries` each have such a
+//! list.
 
 use std::sync::Arc;
 
@@ -51,8 +55,13 @@ impl Entries {
     /// Creates a batch that holds one membership configuration entry with the given log index and
     /// term.
     pub fn list(index: u64, term: u64, members: Members) -> Entries {
-        let lists: Arc<[_]> = Arc::new([(index, members)]);
-        Entries { configurations: Some(lists), ..Entries::one(Entry::no_op(term)) }
+        Entries::configuration(index, term, members)
+    }
+
+    /// The crate's own name for [`Entries::list`], whose released name cannot change.
+    pub(super) fn configuration(index: u64, term: u64, members: Members) -> Entries {
+        let configurations: Arc<[_]> = Arc::new([(index, members)]);
+        Entries { configurations: Some(configurations), ..Entries::one(Entry::no_op(term)) }
     }
 
     pub fn as_slice(&self) -> &[Entry] {
@@ -134,12 +143,19 @@ impl Log {
             self.push(*entry);
         }
         if let Some(configurations) = &entries.configurations {
+            // A batch that `Entries::skip` has shortened still carries the configurations of the
+            // skipped entries. The log already has those.
             self.configurations.extend(configurations.iter().filter(|(index, _)| *index > last));
         }
     }
 
     /// Returns the latest membership configuration in the log, and its log index.
     pub fn newest_list(&self) -> Option<(u64, Members)> {
+        self.latest_configuration()
+    }
+
+    /// The crate's own name for [`Log::newest_list`], whose released name cannot change.
+    pub(super) fn latest_configuration(&self) -> Option<(u64, Members)> {
         self.configurations.last().copied()
     }
 
@@ -157,7 +173,8 @@ impl Log {
     /// a membership configuration entry, the slot's `content` is a hash of the members.
     pub(super) fn slot(&self, index: u64, entry: &Entry) -> Slot {
         let slot = entry.slot();
-        self.configuration_at(index).map_or(slot, |list| Slot { content: list.content(), ..slot })
+        self.configuration_at(index)
+            .map_or(slot, |members| Slot { content: members.content(), ..slot })
     }
 
     /// Flips a bit in one entry's value. Returns `false` if no entry has a value.
@@ -182,10 +199,12 @@ impl Log {
             let skipped = first.saturating_sub(1).min(self.last_index()) as usize;
             (skipped..skipped + limit as usize).map(|place| self.entries[place]).collect()
         };
+
+        // Attach the configurations that belong to these entries.
         let sent = first..first + slice.len();
         if self.configurations.iter().any(|(index, _)| sent.contains(index)) {
-            let lists = self.configurations.iter().filter(|(index, _)| sent.contains(index));
-            slice.configurations = Some(lists.copied().collect());
+            let carried = self.configurations.iter().filter(|(index, _)| sent.contains(index));
+            slice.configurations = Some(carried.copied().collect());
         }
         slice
     }

@@ -1,5 +1,16 @@
 //! Membership changes: the leader moves the cluster from the current configuration to the requested
 //! one while it keeps serving (§6; Raft dissertation ch. 4).
+//!
+//! A *configuration* is the set of voters, and is stored as a log entry. An operator requests one
+//! through the schedule in `RaftSpec::members`. After each heartbeat, the leader appends at most
+//! one configuration that is a step closer. For example, to replace n3 with n4:
+//!
+//! ```text
+//! one node at a time:  {n1 n2 n3} -> {n1 n2 n3 n4}              -> {n1 n2 n4}
+//! joint consensus:     {n1 n2 n3} -> {n1 n2 n3} and {n1 n2 n4}  -> {n1 n2 n4}
+//! ```
+//!
+//! Before it may vote, n4 catches up as a *learner*, which only receives entries.
 
 use super::cluster_configuration::{Group, Members};
 use super::event_handlers::Step;
@@ -16,7 +27,7 @@ impl Raft {
         if self.spec.members.is_empty() {
             return None;
         }
-        match state.log.newest_list() {
+        match state.log.latest_configuration() {
             Some((_, members)) => Some(members),
             None => Some(self.initial_configuration(state.me)),
         }
@@ -63,7 +74,7 @@ impl Step<'_> {
 
     /// Returns the log index of the latest configuration, or 0 if there is none.
     pub(super) fn configuration_index(&self) -> u64 {
-        self.state.log.newest_list().map_or(0, |(index, _)| index)
+        self.state.log.latest_configuration().map_or(0, |(index, _)| index)
     }
 
     /// Returns whether this node is a voter in the latest configuration.
@@ -101,9 +112,10 @@ impl Step<'_> {
         }
         let Some(members) = self.members() else { return true };
         let is_voter = members.all().contains(node);
-        let is_wanted = || self.raft.spec.members.wanted().contains(node);
-        let is_leaving = || !self.state.settled && self.previous_voters().contains(node);
-        is_voter || is_wanted() || is_leaving()
+        let is_requested = || self.raft.spec.members.wanted().contains(node);
+        let is_leaving =
+            || self.state.replicates_to_removed() && self.previous_voters().contains(node);
+        is_voter || is_requested() || is_leaving()
     }
 
     /// Returns the voters of the previous configuration.
@@ -114,11 +126,17 @@ impl Step<'_> {
     }
 
     /// If the membership differs from the one that the operator requested, and a change is safe
-    /// now, appends a configuration entry that moves one step closer to it.
+    /// now, appends a configuration entry that moves one step closer to it. The leader calls this
+    /// after sending the heartbeats of a timer tick.
     pub(super) fn change_members(&mut self) {
         let Some(members) = self.members() else { return };
         let is_committed = self.configuration_index() <= self.state.commit;
-        self.state.settled |= is_committed;
+        if is_committed {
+            // The caller has just sent a heartbeat with the commit index, which tells the removed
+            // nodes that their removal is committed. They need no further messages.
+            self.state.set_replicates_to_removed(false);
+        }
+
         // Start no change while another may be uncommitted, because the two could have disjoint
         // majorities (Raft dissertation §4.1). An earlier leader may have begun a change that this
         // leader never saw. To rule that out, also wait until an entry of the current term is
@@ -130,15 +148,16 @@ impl Step<'_> {
         }
         if let Some(next) = self.next_members(members) {
             self.trace_change(members, next);
-            self.state.settled = false;
+            self.state.set_replicates_to_removed(true);
             let index = self.state.log.last_index() + 1;
-            self.append_and_replicate(Entries::list(index, self.state.term, next));
+            self.append_and_replicate(Entries::configuration(index, self.state.term, next));
         }
     }
 
     /// Returns the configuration that follows `members` on the way to the one that the operator
     /// requested. Returns `None` if no change is needed or new nodes are still catching up.
     fn next_members(&self, members: Members) -> Option<Members> {
+        // The joint configuration is committed, so finish the change by dropping the old members.
         if members.is_joint() {
             return Some(Members::only(members.next));
         }
@@ -151,12 +170,14 @@ impl Step<'_> {
             let are_ready = joining.iter().all(|node| self.has_caught_up(node));
             return (wanted != now && are_ready).then_some(Members { now, next: wanted });
         }
+        // Without joint consensus, change one node at a time. Add all new nodes before removing
+        // any.
         if !joining.is_empty() {
             let ready = joining.iter().find(|node| self.has_caught_up(*node))?;
             return Some(Members::only(now.and(Group::from_iter([ready]))));
         }
-        // Choose the next node to remove. If this leader is itself leaving, remove the others
-        // first.
+        // Choose the next node to remove. `true` sorts above `false`, so a leader that is itself
+        // leaving removes the others first.
         let removed = leaving.iter().max_by_key(|node| *node != self.state.me)?;
         Some(Members::only(now.but(Group::from_iter([removed]))))
     }
@@ -165,18 +186,24 @@ impl Step<'_> {
     /// making it a voter does not stall commits (Raft dissertation §4.2.1).
     fn has_caught_up(&self, node: u16) -> bool {
         let peer = self.state.peers.get(usize::from(node) - 1);
+        // The leader has every entry of its own log.
         let matched =
             if node == self.state.me { u64::MAX } else { peer.map_or(0, |peer| peer.matched) };
-        // Under load, even the voters are always more than a batch behind the end of the log.
-        let goal = if self.out.has_rules_of_0_7() {
+        // Compare with the commit index, because under load even the voters are always more than a
+        // batch behind the end of the log. Versions up to 0.7.0 compared with the end of the log.
+        // That rule remains only to reproduce their recordings.
+        let target_index = if self.out.has_rules_of_0_7() {
             self.state.log.last_index()
         } else {
             self.state.commit
         };
-        matched > 0 && matched.saturating_add(ENTRIES_MAX) >= goal
+        // Require at least one acknowledged entry. Otherwise, while the log is shorter than a
+        // batch, a node that has never responded would count as caught up.
+        matched > 0 && matched.saturating_add(ENTRIES_MAX) >= target_index
     }
 
-    /// Emits a trace event for each added or removed node.
+    /// Emits a trace event for each added or removed node. `n#` in the text is a placeholder for
+    /// the node, whose ID is the event's first value.
     fn trace_change(&mut self, from: Members, to: Members) {
         let before = from.all();
         let after = to.all();
@@ -200,7 +227,7 @@ impl Step<'_> {
             self.become_follower(self.state.term, None);
         }
         if self.raft.role(self.state) != self.state.reported_role() {
-            self.set_role(self.state.role);
+            self.report_role();
         }
     }
 }
@@ -210,11 +237,11 @@ pub(super) fn non_member_status(raft: &Raft, state: &State) -> Option<&'static s
     if raft.role(state) != Role::Listener {
         return None;
     }
-    let is_wanted = raft.spec.members.wanted().contains(state.me);
+    let is_requested = raft.spec.members.wanted().contains(state.me);
     let had_vote = |members: Members| members.all().contains(state.me);
     let was_member =
         had_vote(raft.initial_configuration(state.me)) || state.log.configurations().any(had_vote);
-    Some(match (is_wanted, was_member) {
+    Some(match (is_requested, was_member) {
         (true, _) => "learner, not voting yet",
         (false, true) => "removed",
         (false, false) => "waiting to be added",

@@ -1,4 +1,7 @@
 //! Raft messages, in protocol order.
+//!
+//! The trace does not store whole messages. `Message::detail` reduces each to a `MessageSummary`: a
+//! `MessageKind` and four numbers, padded with zeros. The kind's `fields` name those numbers.
 
 use super::log::Entries;
 use crate::protocols::message_facts::Label;
@@ -203,6 +206,7 @@ pub static APPEND_REFUSAL: MessageKind = MessageKind {
 /// Returns the long and short display labels of a message, or `None` to display the message type's
 /// name instead.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
+    // `values[2]` of a `PreVoteReply` and `values[1]` of a `Vote` are the `granted` field.
     Some(match summary.kind.name {
         "Heartbeat" => ("heartbeat", "heartbeat"),
         "PreVoteReply" if summary.values[2] == 1 => ("pre-vote granted", "granted"),

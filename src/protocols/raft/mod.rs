@@ -16,6 +16,7 @@
 //! | `cluster_configuration.rs`, `membership_change.rs` | configurations and membership changes |
 //! | `client_requests.rs` | client requests, and reads that bypass the log |
 //! | `status_report.rs` | status reports for the UI |
+//! | `facts.rs`, `diagram.rs` | descriptions of Raft's messages and state for the UI |
 //! | `byzantine.rs` | message forgery and bit flips |
 //!
 //! # The problem
@@ -221,7 +222,8 @@ const fn is_off(switch: &bool) -> bool {
     !*switch
 }
 
-/// Catalogue entry for Raft: its description, fault tolerance and checked properties.
+/// Catalogue entry for Raft. `bears` describes the faults that it tolerates, `ordinary` a run
+/// without faults, and `lies` what a Byzantine node sends. `judged` lists the checked properties.
 pub static ENTRY: Listed = Listed {
     name: "raft",
     also: &[],
@@ -429,6 +431,7 @@ impl Protocol for Raft {
         delta.persist(stable);
     }
 
+    /// Returns whether a node may send a message before its earlier disk writes are durable.
     fn speaks_first(&self) -> bool {
         !self.spec.sync_first
     }
@@ -437,6 +440,7 @@ impl Protocol for Raft {
         state.broken_invariant()
     }
 
+    /// Returns a short status: the role, the term, the leader and the progress of the log.
     fn glance(&self, state: &State) -> NodeStatus {
         self.node_status(state)
     }
@@ -449,6 +453,7 @@ impl Protocol for Raft {
         msg.detail()
     }
 
+    /// Names a timer. `awaits` is true if the timer limits a wait for other nodes.
     fn timer(timer: &Timer) -> TimerKind {
         match timer {
             Timer::Election => TimerKind { name: "election timeout", awaits: true },
@@ -471,6 +476,7 @@ impl Protocol for Raft {
         byzantine::flip_bit(what, bit)
     }
 
+    /// Lists the settings that can be turned on or off during a run.
     fn switches(&mut self) -> Vec<(&'static str, &mut bool)> {
         let spec = &mut self.spec;
         let mut switches = vec![

@@ -1,4 +1,12 @@
 //! Log replication (§5.3) and the commit rule (§5.4.2).
+//!
+//! The leader sends each follower batches of entries without waiting for acks (pipelining). If a
+//! follower rejects a batch, the leader *probes*: it moves back through the log, one batch at a
+//! time, until the logs match. Heartbeats are numbered in *rounds*. Replies echo the round, which
+//! lets the leader confirm its leadership before it serves a read.
+//!
+//! `out.note`, `out.decide`, `out.react`, `out.ignore` and `report_containment` only explain the
+//! node's behaviour to the UI and the invariant checks. They do not affect the protocol.
 
 use super::event_handlers::Step;
 use super::log::Entries;
@@ -29,6 +37,7 @@ impl Step<'_> {
         self.append(entries.clone());
         self.replicate(&mut CachedBatch { first_index, entries });
         self.save();
+        // Without `sync_first`, the leader counts its own copy without waiting for the disk.
         if !self.raft.spec.sync_first {
             self.advance_commit();
         }
@@ -156,6 +165,8 @@ impl Step<'_> {
     /// term of entries (the optimization at the end of §5.3).
     fn backtrack(&mut self, node: u16, conflict_index: u64, conflict_term: u64, term_start: u64) {
         let peer = self.state.peer(node);
+        // Ignore an outdated rejection. While probing, only the reply to the latest probe counts.
+        // Otherwise, a rejection is outdated if the follower has since acknowledged that index.
         let answers_latest_request = conflict_index + 1 == peer.next;
         if !answers_latest_request && (peer.probing || conflict_index <= peer.matched) {
             return self.out.ignore(Reason::NotWaiting);
@@ -167,6 +178,7 @@ impl Step<'_> {
         let has_term =
             conflict_term > 0 && self.state.log.term_at(after_term - 1) == Some(conflict_term);
         let resend_from = if has_term { after_term } else { term_start };
+        // Always move back to the rejected index or earlier, but not before the first entry.
         let next = resend_from.clamp(1, conflict_index.max(1));
 
         let peer = self.state.peer_mut(node);
@@ -193,6 +205,7 @@ impl Step<'_> {
         let index = self.majority_value(own_index, |peer| peer.matched);
         // Commit only if the entry at `index` is from the current term. A later leader may still
         // overwrite an entry from an older term, even one stored on a majority (§5.4.2, figure 8).
+        // A scenario can turn this rule off.
         let is_current_term = self.state.log.term_at(index) == Some(self.state.term);
         let commits = is_current_term || !self.out.follows(rules::COMMIT_OWN_TERM);
         if index > commit && !is_current_term {
@@ -208,8 +221,8 @@ impl Step<'_> {
 
     /// Rejects an `AppendEntries` from a stale leader. The reply carries the newer term (§5.1).
     ///
-    /// It must not echo the round. The sender may be the leader of that newer term by now, and would
-    /// take a round of its old term for one of the new, which confirms reads.
+    /// The reply must not echo the round. The sender may be the leader of that newer term by now.
+    /// It would then mistake the old round for one of its new term, and confirm reads too early.
     pub(super) fn reject_stale_append(&mut self, from: u16, msg: &Message) {
         let Message::AppendEntries { previous_index, .. } = *msg else { return };
         self.report_containment("term check", Address::Node(from));
@@ -240,6 +253,8 @@ impl Step<'_> {
         self.arm_election();
         let check = self.check_and_append(from, previous_index, previous_term, &entries);
         if let Check::Matched { index } = check {
+            // Entries after `index` have not been checked against the leader's log, so do not
+            // commit them.
             self.commit_to(commit.min(index));
         }
         self.reply(from, Message::AppendReply { term: self.state.term, round, check });
@@ -294,7 +309,7 @@ impl Step<'_> {
             .count()
     }
 
-    /// Removes the entries after `last_kept`, if there are any, since they conflict with the leader's.
+    /// Removes any entries after `last_kept`, since they conflict with the leader's.
     fn discard_conflicting(&mut self, last_kept: u64, leader: Address) {
         let last = self.state.log.last_index();
         if last_kept >= last {

@@ -1,4 +1,8 @@
 //! Persistent and volatile state of a Raft node, grouped by role (figure 2).
+//!
+//! `Stable` is what a node has on its disk, and a `Delta` is one write to it. `State` is what the
+//! node has in memory. The *trace* is the simulator's record of the run, from which the invariant
+//! checks and the UI learn what each node did.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -209,6 +213,16 @@ impl State {
 
     pub(super) const fn set_reported_role(&mut self, role: Role) {
         self.said = role;
+    }
+
+    /// Returns whether the leader still replicates to the nodes that the latest membership change
+    /// removed.
+    pub(super) const fn replicates_to_removed(&self) -> bool {
+        !self.settled
+    }
+
+    pub(super) const fn set_replicates_to_removed(&mut self, replicates: bool) {
+        self.settled = !replicates;
     }
 
     /// Returns the events of this node's votes, which are reported once each vote is durable.

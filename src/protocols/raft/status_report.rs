@@ -23,6 +23,8 @@ impl Raft {
         }
     }
 
+    /// Returns labelled lines such as `("commit index", "7")`, the last `rows` entries of the log,
+    /// and the contents of the store.
     pub(super) fn node_report(&self, state: &State, rows: usize) -> Report {
         let none = || "none".to_owned();
         let name =
@@ -73,6 +75,7 @@ impl Raft {
         }
     }
 
+    /// Adds the progress of the followers, and the number of waiting reads, to a leader's report.
     fn leader_rows(&self, state: &State, lines: &mut Vec<(&'static str, String)>) {
         let others = || (1..).zip(&state.peers).filter(|(node, _)| *node != state.me);
         if state.peers.len() > PEERS_LISTED {
@@ -94,9 +97,12 @@ impl Raft {
 }
 
 fn log_row(slot: u64, entry: &Entry, state: &State) -> LogRow {
-    let list = state.log.configuration_at(slot);
+    let configuration = state.log.configuration_at(slot);
     let text = match entry.command.map(|command| command.op) {
-        None => list.map_or("no-op".to_owned(), |list| format!("members: {}", list.in_words())),
+        None => match configuration {
+            Some(members) => format!("members: {}", members.in_words()),
+            None => "no-op".to_owned(),
+        },
         Some(Op::Read { key }) => format!("read k{key}"),
         Some(Op::Write { key, value }) => format!("k{key} := {}", format_value(value)),
     };

@@ -320,7 +320,9 @@ fn members(node: &Node) -> Vec<u16> {
 fn committed_leader(spec: RaftSpec, voters: &[u16]) -> Node {
     let mut node = Node::leading(5, spec, &Stable::default());
     node.sync();
-    voters.iter().for_each(|voter| node.deliver(*voter, matched(1, 1, 1)));
+    for voter in voters {
+        node.deliver(*voter, matched(1, 1, 1));
+    }
     assert_eq!(node.state.commit, 1);
     node
 }

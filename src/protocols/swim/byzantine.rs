@@ -1,4 +1,8 @@
 //! Message forgery by Byzantine members, and the effect of bit flips.
+//!
+//! Members gossip `Claim`s that a member is alive, suspect or dead, in the `news` of each message.
+//! A claim names an *incarnation*, a number that the accused member raises to refute it. A `seal`
+//! is that member's signature on the incarnation.
 
 use super::message::{Claim, Health, MembershipUpdate, Message};
 use super::state::State;
@@ -16,6 +20,8 @@ const FLIPPABLE_BITS: u64 = 40;
 /// - `Value`: sender `n2` declares the next member, `n3`, dead, with an irrefutable incarnation.
 /// - `Contrary`: receiver `n2` is told that `n3` is suspect, `n3` is told that `n4` is, and so on.
 /// - `Denial`: all updates that report a member as suspect or dead are removed.
+///
+/// Returns `None` if there is nothing to forge.
 pub(super) fn forge(
     swim: &Swim,
     state: &State,
@@ -24,61 +30,61 @@ pub(super) fn forge(
     signer: &ByzantineSigner,
 ) -> Option<Message> {
     let mut forged = msg.clone();
-    let after = |of: u16| of % swim.nodes + 1;
+    let next_member = |node: u16| node % swim.nodes + 1;
     let me = signer.me().node()?;
-    let (of, claim) = match signer.lie_kind() {
+    let (accused, claim) = match signer.lie_kind() {
         LieKind::Denial => {
             forged.news.retain(|update| update.claim.health == Health::Alive);
             return (forged != *msg).then_some(forged);
         }
         LieKind::Value => {
-            (after(me), Claim { incarnation: IRREFUTABLE_INCARNATION, health: Health::Dead })
+            (next_member(me), Claim { incarnation: IRREFUTABLE_INCARNATION, health: Health::Dead })
         }
         LieKind::Contrary => {
-            let of = after(to.node()?);
-            let incarnation = state.member(of).claim.incarnation;
-            (of, Claim { incarnation, health: Health::Suspect })
+            let accused = next_member(to.node()?);
+            let incarnation = state.member(accused).claim.incarnation;
+            (accused, Claim { incarnation, health: Health::Suspect })
         }
     };
-    if of == me {
+    // A Byzantine member does not accuse itself.
+    if accused == me {
         return None;
     }
-    // A claim needs the signature of the member that it is about (`of`). A Byzantine member cannot
-    // forge a correct member's signature, so it reuses the last one seen from `of`.
-    let seal = signer.sign(Address::Node(of), claim.incarnation);
-    let seal = seal.or_else(|| state.member(of).seal);
-    forged.news.retain(|update| update.of != of);
+
+    // A claim needs the signature of the member that it is about. A Byzantine member cannot forge a
+    // correct member's signature, so it reuses the last one seen from the accused.
+    let signature = signer
+        .sign(Address::Node(accused), claim.incarnation)
+        .or_else(|| state.member(accused).seal);
+    // Put the forged update first, in place of any real one about the accused, and stay within the
+    // size limit of a message.
+    forged.news.retain(|update| update.of != accused);
     forged.news.truncate(NEWS_MAX - 1);
-    forged.news.insert(0, MembershipUpdate { of, claim, seal });
+    forged.news.insert(0, MembershipUpdate { of: accused, claim, seal: signature });
     Some(forged)
 }
 
-/// Flips a bit of an incarnation number.
+/// Flips a bit of an incarnation number in memory, on disk or in a message. Returns whether there
+/// was such a number. `bit` selects both the number and the bit within it.
 pub(super) fn flip_bit(what: Flip<'_, Swim>, bit: u64) -> bool {
     let mask = 1 << (bit % FLIPPABLE_BITS);
     let index = (bit / FLIPPABLE_BITS) as usize;
     match what {
         Flip::State(state) => {
             let count = state.members.len().max(1);
-            match state.members.keys().nth(index % count).copied() {
-                None => state.incarnation ^= mask,
-                Some(of) if of == state.me => state.incarnation ^= mask,
-                Some(of) => {
-                    if let Some(member) = state.members.get_mut(&of) {
-                        member.claim.incarnation ^= mask;
-                    }
-                }
+            let node = state.members.keys().nth(index % count).copied().unwrap_or(state.me);
+            if node == state.me {
+                state.incarnation ^= mask;
+            } else if let Some(member) = state.members.get_mut(&node) {
+                member.claim.incarnation ^= mask;
             }
-            true
         }
-        Flip::Stable(stable) => {
-            stable.incarnation ^= mask;
-            true
-        }
+        Flip::Stable(stable) => stable.incarnation ^= mask,
         Flip::Msg(msg) => {
             let count = msg.news.len().max(1);
-            let update = msg.news.get_mut(index % count);
-            update.map(|update| update.claim.incarnation ^= mask).is_some()
+            let Some(update) = msg.news.get_mut(index % count) else { return false };
+            update.claim.incarnation ^= mask;
         }
     }
+    true
 }

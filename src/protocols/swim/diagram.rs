@@ -1,217 +1,325 @@
-//! What each member believes about one member.
+//! Shows what each SWIM member believes about one member, the *subject*: alive, suspect or dead.
+//!
+//! A small group is shown as a table, with a *card* of facts for each member. In a large group,
+//! each member gets a `Mark`, a symbol for its belief. The caption describes a probe in progress.
+//! A `Moment` is the state of the run at the time that is shown.
+//!
+//! A member *probes* another by pinging it, and asks *helpers* to ping it too if no ack arrives.
+//! The *followed* member is the one whose probes the screen is showing. In *manual mode*, the user
+//! chooses which message or timer comes next.
 
 use std::cmp::Reverse;
 
 use super::Swim;
-use super::message::Health;
-use super::message::PING_REQUEST;
-use super::message::{ACK, PING};
-use super::state::Probe;
-use crate::protocols::common::diagram::names;
-use crate::protocols::common::diagram::{Body, Cell, Column, Diagram, Fact, Mark, Moment, Tone};
+use super::message::{ACK, Health, PING, PING_REQUEST};
+use super::state::{Probe, State};
+use crate::protocols::common::diagram::{
+    Body, Cell, Column, Diagram, Fact, Mark, Moment, Tone, names,
+};
 use crate::protocols::common::topic::Topic;
-use crate::protocols::facts::is;
+use crate::protocols::facts::has_kind;
 use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::format_duration;
-use crate::sim::{Address, EventKind};
-use crate::sim::{ProcessState, Span};
+use crate::sim::kernel::node_states::NodeStates;
+use crate::sim::{Address, EventKind, ProcessState, Record, Span};
 
 /// The largest group that is shown as a table.
 const TABLE_MAX: usize = 9;
 /// The largest group in which all beliefs fit side by side.
 const MATRIX_MAX: usize = 4;
-/// The most members whose lists of the dead are read.
+/// Maximum number of members whose lists of dead members are read to choose the subject.
 const OBSERVERS_MAX: usize = 32;
+/// The subject if nothing suggests another.
+const DEFAULT_SUBJECT: u16 = 1;
 
-pub(super) const fn mark(health: Health) -> (&'static str, Mark) {
-    match health {
-        Health::Alive => ("alive", Mark { tone: Tone::Good, glyph: '●', means: "trusting it" }),
-        Health::Suspect => {
-            ("suspect", Mark { tone: Tone::Bad, glyph: '◐', means: "suspecting it" })
-        }
-        Health::Dead => ("dead", Mark { tone: Tone::Bad, glyph: '○', means: "counting it dead" }),
-    }
+type States<'a> = NodeStates<'a, Swim>;
+
+/// A probe, with the member that started it.
+#[derive(Clone, Copy)]
+struct ShownProbe {
+    prober: u16,
+    target: u16,
+    is_acked: bool,
 }
 
-/// Returns one member and its current probe: of `subject` if there is one, and an unanswered one first.
-fn current_probe(moment: &Moment<'_>, subject: u16) -> Option<(u16, Probe)> {
-    let states = moment.states::<Swim>()?;
-    let running = moment.correct().filter(|node| moment.life(*node) == ProcessState::Up);
-    let probes = running.filter_map(|node| Some((node, states.state(node).probe?)));
-    let is_followed = |(node, probe): &(u16, Probe)| {
-        moment
-            .followed
-            .is_none_or(|it| probe.target == subject && it.initiator == Some(Address::Node(*node)))
-    };
-    probes.filter(is_followed).min_by_key(|(_, it)| (it.target != subject, it.answered))
-}
-
-fn probe(moment: &Moment<'_>, subject: u16) -> Option<String> {
-    let (node, probe) = current_probe(moment, subject)?;
-    let ping = format!("n{node} ─ping─► n{}", probe.target);
-    if probe.answered {
-        let own = moment.recent().filter(|record| record.who == Some(Address::Node(node)));
-        let mut acks = own.filter_map(|record| match &record.what {
-            EventKind::Delivered { from, detail } if is(detail, &ACK) => {
-                Some((*from, detail.values))
-            }
-            _ => None,
-        });
-        let ack = acks.find(|(_, values)| values[..2] == [probe.target, node].map(u64::from));
-        return Some(
-            match ack.map(|it| it.0).filter(|from| *from != Address::Node(probe.target)) {
-                Some(helper) => {
-                    format!("n{node} got the ack of n{} through {helper}.", probe.target)
-                }
-                None => format!("{ping} ─ack─► n{node}"),
-            },
-        );
-    }
-    // Requests from before the member's latest ping of the target belong to an earlier probe.
-    let own = moment.recent().filter(|record| record.who == Some(Address::Node(node)));
-    let sent = own.filter_map(|record| match &record.what {
-        EventKind::Sent { to, detail } => Some((to.node()?, detail)),
-        _ => None,
-    });
-    let since = sent.take_while(|(to, detail)| *to != probe.target || !is(detail, &PING));
-    let mut helpers: Vec<u16> =
-        since.filter(|(_, it)| is(it, &PING_REQUEST)).map(|(to, _)| to).collect();
-    helpers.sort_unstable();
-    Some(match helpers[..] {
-        [] if moment.followed.is_some() => format!("{ping}: no ack has arrived yet."),
-        [] => format!("{ping}: no ack yet."),
-        _ => format!("{ping}: no ack, so it asks {} to try.", names(&helpers)),
-    })
-}
-
-/// Returns the member that is wrongly dead, or else suspected, or else the target of the fault.
-fn most_doubted(moment: &Moment<'_>) -> Option<u16> {
-    let states = moment.states::<Swim>()?;
-    let observers = || moment.correct().map(|node| states.state(node));
-    let commonest = |nodes: &mut dyn Iterator<Item = u16>| {
-        let mut counts: SmallMap<u16, usize> = SmallMap::new();
-        nodes.for_each(|node| *counts.entry(node).or_default() += 1);
-        let rank =
-            |(node, count): &(u16, usize)| (*count, Some(*node) == moment.subject, Reverse(*node));
-        counts.into_iter().max_by_key(rank).map(|it| it.0)
-    };
-    let suspected = || commonest(&mut observers().filter_map(|it| Some(it.suspects.get_min()?.1)));
-    // A lesson's text is about the node that it has hit.
-    if moment.is_in_lesson {
-        return moment.subject.or_else(suspected);
-    }
-    let dead = observers().take(OBSERVERS_MAX).flat_map(|it| it.dead.iter().copied());
-    commonest(&mut dead.filter(|node| moment.life(*node) != ProcessState::Down))
-        .or_else(suspected)
-        .or(moment.subject)
-}
-
-/// Counts the members that doubt the subject.
-fn doubts(moment: &Moment<'_>, subject: u16) -> Option<String> {
-    let states = moment.states::<Swim>()?;
-    let others = moment.all().filter(|it| *it != subject && moment.life(*it) != ProcessState::Down);
-    let count =
-        |health| others.clone().filter(|it| states.state(*it).health(subject) == health).count();
-    let all = others.clone().count();
-    Some(match (count(Health::Suspect), count(Health::Dead)) {
-        (0, 0) => format!("No member suspects n{subject}."),
-        (suspect, 0) => format!(
-            "n{subject} is suspected by {suspect} of {all} members. They wait for a refutation."
-        ),
-        (_, dead) => format!("n{subject} is declared dead by {dead} of {all} members."),
-    })
-}
-
+/// Shows the beliefs about the followed member, or else about the one that `choose_subject` picks.
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
-    beliefs(moment, moment.member().or_else(|| most_doubted(moment)).unwrap_or(1))
-}
-
-fn beliefs(moment: &Moment<'_>, subject: u16) -> Option<Diagram> {
     let states = moment.states::<Swim>()?;
-    let swim = states.protocol();
-    let belief = |node: u16| {
-        let has_view = node != subject && moment.life(node) != ProcessState::Down;
-        has_view.then(|| states.state(node).health(subject))
-    };
-    let cells = |node: u16| {
-        let (state, says) = (states.state(node), belief(node).map(mark));
-        let probe = state.probe.map(|probe| {
-            let ack = if probe.answered { "acked" } else { "no ack yet" };
-            Cell::plain(format!("n{}, {ack}", probe.target))
-        });
-        let says = says.map_or(Cell::BLANK, |(word, mark)| Cell::of(mark.tone, word));
-        vec![says, probe.unwrap_or_else(Cell::none)]
-    };
-    let facts = |node: u16| {
-        let (state, others) = (states.state(node), moment.nodes.len() - 1);
-        let belief = match mark(state.health(subject)) {
-            _ if node == subject => Cell::of(Tone::Muted, "itself"),
-            (word, Mark { tone: Tone::Good, .. }) => Cell::of(Tone::Good, word),
-            (word, _) => Cell::plain(word),
-        };
-        let trusted = moment.all().filter(|it| *it != node && state.health(*it) == Health::Alive);
-        vec![
-            Fact::new(format!("n{subject} is"), belief),
-            Fact::new("trusts", Cell::plain(format!("{} of {others}", trusted.count()))),
-            Fact::or_none("probes", state.probe.map(|it| Address::Node(it.target))),
-        ]
-    };
-    let body = if moment.nodes.len() <= TABLE_MAX {
-        let columns = vec![
-            Column::new(format!("n{subject} is"), 7).showing(&["alive", "suspect", "dead"]),
-            Column::new("probes", 14).showing(&["n#, acked", "n#, no ack yet"]),
-        ];
-        moment.table(columns, cells)
-    } else {
-        let itself = |node| {
-            (node == subject).then_some(Mark {
-                tone: Tone::Good,
-                glyph: '■',
-                means: "being watched",
-            })
-        };
-        Body::Marks(
-            moment.all().map(|node| itself(node).or_else(|| Some(mark(belief(node)?).1))).collect(),
-            current_probe(moment, subject).map(|(node, it)| [node, it.target].map(Address::Node)),
-        )
-    };
-    let patience = format_duration(Span(swim.spec.period.0 * swim.patience()));
-    let silent = if swim.spec.suspicion {
-        format!("is suspected, and declared dead {patience} later unless it refutes")
-    } else {
-        "is declared dead".to_owned()
-    };
-    Some(Diagram {
-        frontier: None,
-        topic: Some(Topic::Member(subject)),
-        title: format!("What each member believes about n{subject}"),
-        body,
-        caption: probe(moment, subject)
-            .or_else(|| moment.followed.and_then(|_| doubts(moment, subject)))
-            .unwrap_or_default(),
-        cards: if moment.nodes.len() <= TABLE_MAX { moment.cards(facts) } else { Vec::new() },
-        rule: format!("A member that fails a probe {silent}. Probes carry the news."),
-    })
+    let subject = moment.followed_member().or_else(|| choose_subject(moment, &states));
+    Some(beliefs_diagram(moment, &states, subject.unwrap_or(DEFAULT_SUBJECT)))
 }
 
-/// Shows the beliefs about the member that is being probed, or in a small group about all.
+/// Shows the beliefs about the member that is being probed, for manual mode. In a small group, it
+/// shows the beliefs about every member.
 pub(super) fn own_state(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<Swim>()?;
-    let own = moment.subject.and_then(|node| states.state(node).probe);
-    let probed = own.or_else(|| Some(current_probe(moment, 0)?.1)).map(|it| it.target);
-    let subject = probed.or_else(|| most_doubted(&Moment { subject: None, ..*moment }));
-    let mut diagram = beliefs(&Moment { subject: probed, ..*moment }, subject.unwrap_or(1))?;
-    if let (Body::Table(table), ..=MATRIX_MAX) = (&mut diagram.body, moment.nodes.len()) {
-        table.columns.splice(..1, moment.all().map(|it| Column::new(format!("n{it} is"), 7)));
-        for (node, cells) in &mut table.rows {
-            let (node, state) = (node.node()?, states.state(node.node()?));
-            let belief = |other: u16| match mark(state.health(other)) {
-                _ if other == node => Cell::BLANK,
-                (word, mark) => Cell::of(mark.tone, word),
+    // Prefer the target of the probe by the member in `fault_target`, and else that of any probe.
+    // Then make the probed member the `fault_target`, so that the rest of the diagram favours it.
+    let probed = match moment.fault_target.and_then(|node| states.state(node).probe) {
+        Some(probe) => Some(probe.target),
+        None => choose_probe(moment, &states, None).map(|probe| probe.target),
+    };
+    let about_probed = Moment { fault_target: probed, ..*moment };
+    let subject = probed.or_else(|| choose_subject(&about_probed, &states));
+    let mut diagram = beliefs_diagram(&about_probed, &states, subject.unwrap_or(DEFAULT_SUBJECT));
+
+    if moment.nodes.len() <= MATRIX_MAX
+        && let Body::Table(table) = &mut diagram.body
+    {
+        // Replace the subject's column with one for each member.
+        table
+            .columns
+            .splice(..1, moment.node_numbers().map(|node| Column::new(format!("n{node} is"), 7)));
+        for (address, cells) in &mut table.rows {
+            let observer = address.node()?;
+            let state = states.state(observer);
+            let cell_about = |node: u16| {
+                if node == observer { Cell::BLANK } else { health_cell(state.health(node)) }
             };
-            cells.splice(..1, moment.all().map(belief));
+            cells.splice(..1, moment.node_numbers().map(cell_about));
         }
         "What each member believes".clone_into(&mut diagram.title);
     }
     Some(diagram)
+}
+
+/// Returns a member that is wrongly declared dead, or else a suspected one, or else the target of
+/// the latest fault.
+fn choose_subject(moment: &Moment<'_>, states: &States<'_>) -> Option<u16> {
+    let fault_target = moment.fault_target;
+    // In a lesson, prefer the fault's target, because the lesson's text is about that member.
+    if moment.is_in_lesson {
+        return fault_target.or_else(|| most_suspected(moment, states));
+    }
+    let observers = moment.correct_nodes().take(OBSERVERS_MAX);
+    let declared_dead = observers.flat_map(|node| states.state(node).dead.iter().copied());
+    let mut wrongly_dead =
+        declared_dead.filter(|node| moment.process_state(*node) != ProcessState::Down);
+    most_frequent(moment, &mut wrongly_dead)
+        .or_else(|| most_suspected(moment, states))
+        .or(fault_target)
+}
+
+/// Takes from each member the suspect whose timeout expires first, and returns the most frequent.
+fn most_suspected(moment: &Moment<'_>, states: &States<'_>) -> Option<u16> {
+    let next_expiries =
+        moment.correct_nodes().filter_map(|node| states.state(node).suspects.get_min());
+    most_frequent(moment, &mut next_expiries.map(|(_, suspect)| *suspect))
+}
+
+/// Returns the most frequent node. A tie goes to the fault's target, and then to the lowest ID.
+fn most_frequent(moment: &Moment<'_>, nodes: &mut dyn Iterator<Item = u16>) -> Option<u16> {
+    let mut counts: SmallMap<u16, usize> = SmallMap::new();
+    for node in nodes {
+        *counts.entry(node).or_default() += 1;
+    }
+    let (node, _) = counts
+        .into_iter()
+        .max_by_key(|(node, count)| (*count, Some(*node) == moment.fault_target, Reverse(*node)))?;
+    Some(node)
+}
+
+/// Builds the diagram about `subject`: a table and cards for a small group, or else marks.
+fn beliefs_diagram(moment: &Moment<'_>, states: &States<'_>, subject: u16) -> Diagram {
+    let probe = choose_probe(moment, states, Some(subject));
+    let caption = match probe {
+        Some(probe) => describe_probe(moment, probe),
+        None if moment.followed.is_some() => describe_suspicions(moment, states, subject),
+        None => String::new(),
+    };
+
+    let mut cards = Vec::new();
+    let body = if moment.nodes.len() <= TABLE_MAX {
+        cards = moment.cards(|node| card(moment, states.state(node), node, subject));
+        table(moment, states, subject)
+    } else {
+        let marks = moment.node_numbers().map(|node| mark(moment, states, node, subject)).collect();
+        Body::Marks(marks, probe.map(|probe| [probe.prober, probe.target].map(Address::Node)))
+    };
+
+    Diagram {
+        frontier: None,
+        topic: Some(Topic::Member(subject)),
+        title: format!("What each member believes about n{subject}"),
+        body,
+        caption,
+        cards,
+        rule: rule(states.protocol()),
+    }
+}
+
+/// Returns what `node` believes about the subject, or `None` if it is the subject or has crashed.
+fn belief(moment: &Moment<'_>, states: &States<'_>, node: u16, subject: u16) -> Option<Health> {
+    let is_observer = node != subject && moment.process_state(node) != ProcessState::Down;
+    is_observer.then(|| states.state(node).health(subject))
+}
+
+fn table(moment: &Moment<'_>, states: &States<'_>, subject: u16) -> Body {
+    let columns = vec![
+        Column::new(format!("n{subject} is"), 7).showing(&["alive", "suspect", "dead"]),
+        Column::new("probes", 14).showing(&["n#, acked", "n#, no ack yet"]),
+    ];
+    moment.table(columns, |node| {
+        vec![
+            belief(moment, states, node, subject).map_or(Cell::BLANK, health_cell),
+            states.state(node).probe.map_or_else(Cell::none, probe_cell),
+        ]
+    })
+}
+
+fn health_cell(health: Health) -> Cell {
+    let tone = if health == Health::Alive { Tone::Good } else { Tone::Bad };
+    Cell::of(tone, health_name(health))
+}
+
+pub(super) const fn health_name(health: Health) -> &'static str {
+    match health {
+        Health::Alive => "alive",
+        Health::Suspect => "suspect",
+        Health::Dead => "dead",
+    }
+}
+
+fn probe_cell(probe: Probe) -> Cell {
+    let status = if probe.answered { "acked" } else { "no ack yet" };
+    Cell::plain(format!("n{}, {status}", probe.target))
+}
+
+/// Lists what `node` believes about the subject, how many peers it trusts, and its probe target.
+fn card(moment: &Moment<'_>, state: &State, node: u16, subject: u16) -> Vec<Fact> {
+    let belief = match state.health(subject) {
+        _ if node == subject => Cell::of(Tone::Muted, "itself"),
+        Health::Alive => health_cell(Health::Alive),
+        health => Cell::plain(health_name(health)),
+    };
+    let peer_count = moment.nodes.len() - 1;
+    let trusted =
+        moment.node_numbers().filter(|peer| *peer != node && state.health(*peer) == Health::Alive);
+    vec![
+        Fact::new(format!("n{subject} is"), belief),
+        Fact::new("trusts", Cell::plain(format!("{} of {peer_count}", trusted.count()))),
+        Fact::or_none("probes", state.probe.map(|probe| Address::Node(probe.target))),
+    ]
+}
+
+fn mark(moment: &Moment<'_>, states: &States<'_>, node: u16, subject: u16) -> Option<Mark> {
+    if node == subject {
+        return Some(Mark { tone: Tone::Good, glyph: '■', legend: "being watched" });
+    }
+    Some(match belief(moment, states, node, subject)? {
+        Health::Alive => Mark { tone: Tone::Good, glyph: '●', legend: "trusting it" },
+        Health::Suspect => Mark { tone: Tone::Bad, glyph: '◐', legend: "suspecting it" },
+        Health::Dead => Mark { tone: Tone::Bad, glyph: '○', legend: "counting it dead" },
+    })
+}
+
+/// Chooses one of the current probes for the caption. It prefers a probe of the subject, and then
+/// one without an ack. If the screen follows an exchange of messages, the caption must match it, so
+/// only the initiator's probe of the subject qualifies.
+fn choose_probe(
+    moment: &Moment<'_>,
+    states: &States<'_>,
+    subject: Option<u16>,
+) -> Option<ShownProbe> {
+    let running =
+        moment.correct_nodes().filter(|node| moment.process_state(*node) == ProcessState::Up);
+    let probes = running.filter_map(|prober| {
+        let Probe { target, answered } = states.state(prober).probe?;
+        Some(ShownProbe { prober, target, is_acked: answered })
+    });
+    let qualifies = |probe: &ShownProbe| {
+        moment.followed.is_none_or(|followed| {
+            Some(probe.target) == subject && followed.initiator == Some(Address::Node(probe.prober))
+        })
+    };
+    // `false` sorts first, so the minimum is an unacknowledged probe of the subject if there is
+    // one.
+    probes.filter(qualifies).min_by_key(|probe| (Some(probe.target) != subject, probe.is_acked))
+}
+
+/// Says how far a probe has got, as in `n1 ─ping─► n2 ─ack─► n1`.
+fn describe_probe(moment: &Moment<'_>, probe: ShownProbe) -> String {
+    let ShownProbe { prober, target, is_acked } = probe;
+    let ping = format!("n{prober} ─ping─► n{target}");
+    if is_acked {
+        return match ack_sender(moment, probe) {
+            Some(helper) if helper != Address::Node(target) => {
+                format!("n{prober} got the ack of n{target} through {helper}.")
+            }
+            _ => format!("{ping} ─ack─► n{prober}"),
+        };
+    }
+
+    let helpers = helpers_asked(moment, probe);
+    if !helpers.is_empty() {
+        format!("{ping}: no ack, so it asks {} to try.", names(&helpers))
+    } else if moment.followed.is_some() {
+        format!("{ping}: no ack has arrived yet.")
+    } else {
+        format!("{ping}: no ack yet.")
+    }
+}
+
+/// Returns the sender of the latest ack of a probe: its target, or a helper that forwarded the ack.
+fn ack_sender(moment: &Moment<'_>, probe: ShownProbe) -> Option<Address> {
+    for record in recent_records_at(moment, probe.prober) {
+        if let EventKind::Delivered { from, detail } = &record.what
+            && has_kind(detail, &ACK)
+        {
+            let [target, prober, ..] = detail.values;
+            if target == u64::from(probe.target) && prober == u64::from(probe.prober) {
+                return Some(*from);
+            }
+        }
+    }
+    None
+}
+
+/// Lists the members that the prober has asked to ping the target, in ascending order.
+fn helpers_asked(moment: &Moment<'_>, probe: ShownProbe) -> Vec<u16> {
+    let mut helpers = Vec::new();
+    for record in recent_records_at(moment, probe.prober) {
+        let EventKind::Sent { to, detail } = &record.what else { continue };
+        let Some(receiver) = to.node() else { continue };
+        // Requests from before the member's latest ping of the target belong to an earlier probe.
+        if receiver == probe.target && has_kind(detail, &PING) {
+            break;
+        }
+        if has_kind(detail, &PING_REQUEST) {
+            helpers.push(receiver);
+        }
+    }
+    helpers.sort_unstable();
+    helpers
+}
+
+/// Lists a node's recent trace records, newest first.
+fn recent_records_at<'a>(moment: &Moment<'a>, node: u16) -> impl Iterator<Item = &'a Record> {
+    moment.recent_records().filter(move |record| record.who == Some(Address::Node(node)))
+}
+
+/// Says how many members have declared the subject dead, or else how many suspect it.
+fn describe_suspicions(moment: &Moment<'_>, states: &States<'_>, subject: u16) -> String {
+    let beliefs = moment.node_numbers().filter_map(|node| belief(moment, states, node, subject));
+    let count = |health: Health| beliefs.clone().filter(|belief| *belief == health).count();
+    let total = beliefs.clone().count();
+    match (count(Health::Suspect), count(Health::Dead)) {
+        (0, 0) => format!("No member suspects n{subject}."),
+        (suspect, 0) => format!(
+            "n{subject} is suspected by {suspect} of {total} members. They wait for a refutation."
+        ),
+        (_, dead) => format!("n{subject} is declared dead by {dead} of {total} members."),
+    }
+}
+
+/// Says what happens to a member that fails a probe.
+fn rule(swim: &Swim) -> String {
+    let consequence = if swim.spec.suspicion {
+        let suspicion_periods = swim.patience();
+        let timeout = format_duration(Span(swim.spec.period.0 * suspicion_periods));
+        format!("is suspected, and declared dead {timeout} later unless it refutes")
+    } else {
+        "is declared dead".to_owned()
+    };
+    format!("A member that fails a probe {consequence}. Probes carry the news.")
 }

@@ -1,10 +1,14 @@
-//! The facts that SWIM declares to the rest of the program.
+//! Describes SWIM to the UI and the analysis code, which work with any protocol.
+//!
+//! `FACTS` is a table of properties and callbacks. The callbacks interpret a `Record`, which is one
+//! event in the trace, or a `MessageSummary`, which is a message's kind and up to four of its
+//! fields. A `Topic` is the activity that an event belongs to. The UI shows one topic at a time.
 
 use std::any::Any;
 
 use super::message::Message;
 use crate::protocols::common::topic::{Topic, field};
-use crate::protocols::facts::{Facts, Notice, RefusedWrite, Sign, TimerPurpose};
+use crate::protocols::facts::{Facts, Notice, RefusedWrite, Sign, TimerPurpose, TopicWords};
 use crate::protocols::message_facts::{MessageFacts, Purpose};
 use crate::sim::names::{Contents, Item, Name};
 use crate::sim::{EventKind, MessageSummary, ProtocolEvent, Record, Role};
@@ -21,29 +25,35 @@ pub(crate) static FACTS: Facts = Facts {
     message,
     timer_names: &["period", "ack timeout"],
     deciding_fields: &["target"],
-    own_state: super::diagram::own_state,
+    detailed_diagram: super::diagram::own_state,
     topic,
     waits: &[("ack timeout", "an ack")],
     acts_over_seconds: true,
-    topic_words: ["an election", "the probes"],
+    topic_words: TopicWords { election: "an election", heartbeats: "the probes" },
     ..Facts::NEUTRAL
 };
 
+/// Returns the member whose liveness a record is about. For a message, that is the probe's target:
+/// the `target` field of a ping request or an ack, or the receiver of a ping.
 fn topic(record: &Record) -> Option<Topic> {
-    let EventKind::Sent { to, .. } = record.what else { return Topic::of_belief(record) };
-    field(record, "target").map(|it| it as u16).or(to.node()).map(Topic::Member)
+    let EventKind::Sent { to, .. } = record.what else { return Topic::of_suspicion(record) };
+    let target = field(record, "target").map(|node| node as u16);
+    target.or(to.node()).map(Topic::Member)
 }
 
+/// Returns the fault that a member notices in a record, if any. Besides the signs common to all
+/// protocols, a member blames the sender of an incarnation number without a valid signature.
 fn notices(record: &Record) -> Option<Notice> {
-    let (of, sign) = match record.what {
+    let (blamed, sign) = match record.what {
         EventKind::Noted(ProtocolEvent::Contained { by: "incarnation signature", from }) => {
             (Some(from), Sign::RejectsMessage)
         }
         _ => return Notice::common(record),
     };
-    Notice::at(record, of, sign)
+    Notice::at(record, blamed, sign)
 }
 
+/// Says why a message is sent. A ping request counts as recovery, because it follows a missed ack.
 fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
     let mut facts = MessageFacts::default();
     match message.kind.name {
@@ -55,10 +65,12 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
     facts
 }
 
+/// Lists the status and incarnation in each piggybacked membership update, so that the UI can name
+/// one that a fault has altered.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
-    let news = message.downcast_ref::<Message>()?.news.iter();
-    Some(Contents::details(news.flat_map(|it| {
-        let health = Name::Health(it.of, super::diagram::mark(it.claim.health).0);
-        [health, Name::Field("incarn.", it.claim.incarnation)].map(Item::Named)
+    let updates = &message.downcast_ref::<Message>()?.news;
+    Some(Contents::details(updates.iter().flat_map(|update| {
+        let health = Name::Health(update.of, super::diagram::health_name(update.claim.health));
+        [health, Name::Field("incarn.", update.claim.incarnation)].map(Item::Named)
     })))
 }

@@ -1,4 +1,12 @@
-//! Precedence and dissemination of membership updates.
+//! Precedence and dissemination of SWIM's membership updates.
+//!
+//! An update carries a `Claim` that a member is alive, suspect or dead in some incarnation, and a
+//! `seal`, which is that member's signature on the incarnation. The greater claim wins, and joins
+//! the gossip queue (`State::news`). `Member::told` counts how often it has been sent since.
+//!
+//! An *incarnation* is a number that a member raises to refute a claim about itself. Claims are
+//! ordered by incarnation, and then as alive < suspect < dead. `Member::over` is the period in
+//! which a suspicion expires.
 
 use smallvec::SmallVec;
 
@@ -7,23 +15,24 @@ use super::message::{Claim, Health, MembershipUpdate};
 use super::probing::Step;
 use super::state::{Delta, Member};
 use crate::mechanisms::rules::REPEAT_REFUTATION;
-use crate::sim::{Address, ProtocolEvent, Signed};
-use crate::sim::{Awaited, DecisionKind};
+use crate::sim::{Address, Awaited, DecisionKind, ProtocolEvent, Signed};
 
 impl Step<'_> {
     /// Applies the membership updates piggybacked on a message.
     pub fn apply_updates(&mut self, from: Address, updates: &[MembershipUpdate]) {
-        for updates in updates {
-            if !(1..=self.swim.nodes).contains(&updates.of) {
+        for update in updates {
+            // Skip an update about a node that is not in the group.
+            if !(1..=self.swim.nodes).contains(&update.of) {
                 continue;
             }
-            if updates.of == self.state.me {
-                self.on_update_about_self(from, updates);
+            if update.of == self.state.me {
+                self.on_update_about_self(from, update);
                 continue;
             }
-            let mut claim = updates.claim;
+
+            let mut claim = update.claim;
             if self.swim.spec.incarnation_signatures {
-                if !has_valid_signature(updates) {
+                if !has_valid_signature(update) {
                     self.reject_unsigned(from);
                     continue;
                 }
@@ -31,10 +40,11 @@ impl Step<'_> {
                 // member can refute it if it is alive.
                 claim.health = claim.health.min(Health::Suspect);
             }
-            self.update_member(updates.of, claim, updates.seal);
+            self.update_member(update.of, claim, update.seal);
         }
     }
 
+    /// Records in the trace that the signature check has stopped an update from `from`.
     fn reject_unsigned(&mut self, from: Address) {
         self.out.note(ProtocolEvent::Contained { by: "incarnation signature", from });
     }
@@ -42,19 +52,22 @@ impl Step<'_> {
     /// Handles a membership update about this member itself. If the update says suspect or dead,
     /// the member refutes it by raising its own incarnation number. An update with the maximum
     /// incarnation cannot be refuted.
-    fn on_update_about_self(&mut self, from: Address, updates: &MembershipUpdate) {
-        let Claim { incarnation, health } = updates.claim;
-        if self.swim.spec.incarnation_signatures && !has_valid_signature(updates) {
+    fn on_update_about_self(&mut self, from: Address, update: &MembershipUpdate) {
+        let Claim { incarnation, health } = update.claim;
+        if self.swim.spec.incarnation_signatures && !has_valid_signature(update) {
             return self.reject_unsigned(from);
         }
         if health == Health::Alive {
             return;
         }
+
         let me = self.state.me;
         if incarnation < self.state.incarnation {
-            // The sender has missed the refutation. Lost messages count towards the retransmission
-            // limit too, so no other member may know of it.
-            if self.state.member(me).told.is_none() && self.out.follows(REPEAT_REFUTATION) {
+            // The claim is already refuted, but the sender has missed the refutation. Perhaps every
+            // member has, because lost messages count towards the retransmission limit too. Gossip
+            // it again, unless it is still queued or the `REPEAT_REFUTATION` rule is off.
+            let is_queued = self.state.member(me).told.is_some();
+            if !is_queued && self.out.follows(REPEAT_REFUTATION) {
                 self.queue_gossip(me);
             }
         } else if let Some(next) = incarnation.checked_add(1) {
@@ -68,90 +81,96 @@ impl Step<'_> {
         self.state.incarnation = incarnation;
         self.out.save(Delta { incarnation });
         self.out.note(ProtocolEvent::Other("lives, incarnation", [incarnation, 0]));
+
         let claim = Claim { incarnation, health: Health::Alive };
-        let (seal, told) = (Some(self.out.sign(incarnation)), self.state.member(me).told);
-        self.state.members.insert(me, Member { claim, seal, over: 0, told });
+        let seal = Some(self.out.sign(incarnation));
+        let times_sent = self.state.member(me).told;
+        self.state.members.insert(me, Member { claim, seal, over: 0, told: times_sent });
         self.queue_gossip(me);
     }
 
-    /// Records a claim about the status of member `of`, and queues it for gossip, unless the claim
+    /// Records a claim about the status of `node`, and queues it for gossip, unless the claim
     /// already held takes precedence.
-    pub fn update_member(&mut self, of: u16, claim: Claim, seal: Option<Signed<u64>>) {
-        let old = self.state.member(of);
+    pub fn update_member(&mut self, node: u16, claim: Claim, seal: Option<Signed<u64>>) {
+        let old = self.state.member(node);
         if claim <= old.claim {
             return;
         }
-        match old.claim.health {
-            Health::Alive => {}
-            Health::Suspect => drop(self.state.suspects.remove(&(old.over, of))),
-            Health::Dead => drop(self.state.dead.remove(&of)),
+
+        // Move the member between the `suspects` and `dead` indexes to match its new status.
+        if old.claim.health == Health::Suspect {
+            self.state.suspects.remove(&(old.over, node));
+        } else if old.claim.health == Health::Dead {
+            self.state.dead.remove(&node);
         }
-        let mut over = 0;
-        let about = Address::Node(of);
-        match claim.health {
-            Health::Alive if old.claim.health > Health::Alive => {
-                self.out.note(ProtocolEvent::Trusts(about));
-                if old.claim.health == Health::Suspect && self.swim.spec.suspicion {
-                    self.refuted_suspects.push(about);
-                }
-            }
-            Health::Alive => {}
-            Health::Suspect => {
-                over = self.state.period + self.swim.patience();
-                self.state.suspects.insert((over, of));
-                if old.claim.health != Health::Suspect {
-                    self.out.note(ProtocolEvent::Suspects(about));
-                }
-            }
-            Health::Dead => {
-                self.state.dead.insert(of);
-                if old.claim.health != Health::Dead {
-                    self.out.note(ProtocolEvent::Buries(about));
-                }
-            }
+        let mut expiry_period = 0;
+        if claim.health == Health::Suspect {
+            let suspicion_timeout = self.swim.patience();
+            expiry_period = self.state.period + suspicion_timeout;
+            self.state.suspects.insert((expiry_period, node));
+        } else if claim.health == Health::Dead {
+            self.state.dead.insert(node);
         }
-        self.state.members.insert(of, Member { claim, seal, over, told: old.told });
-        self.queue_gossip(of);
+        self.state
+            .members
+            .insert(node, Member { claim, seal, over: expiry_period, told: old.told });
+
+        if claim.health != old.claim.health {
+            self.report_health_change(Address::Node(node), old.claim.health, claim.health);
+        }
+        self.queue_gossip(node);
+    }
+
+    /// Records a change of status in the trace, where `Buries` means "declares dead". Also
+    /// remembers a refuted suspicion, which `handle` reports at the end of the event.
+    fn report_health_change(&mut self, member: Address, old: Health, new: Health) {
+        self.out.note(match new {
+            Health::Alive => ProtocolEvent::Trusts(member),
+            Health::Suspect => ProtocolEvent::Suspects(member),
+            Health::Dead => ProtocolEvent::Buries(member),
+        });
+        if old == Health::Suspect && new == Health::Alive && self.swim.spec.suspicion {
+            self.refuted_suspects.push(member);
+        }
     }
 
     /// Declares dead the suspects whose suspicion timeout has expired.
     pub fn expire_suspects(&mut self) {
-        while let Some((over, of)) = self.state.suspects.get_min().copied() {
-            if over > self.state.period {
+        while let Some((expiry_period, node)) = self.state.suspects.get_min().copied() {
+            if expiry_period > self.state.period {
                 return;
             }
             // Remove the member from `suspects` here, because `update_member` below may ignore the
             // update and leave it there. The loop would then never end.
-            self.state.suspects.remove(&(over, of));
-            let Member { claim, seal, .. } = self.state.member(of);
-            self.out.decide(DecisionKind::timeout(Awaited::Refutation, Address::Node(of)));
-            self.update_member(of, Claim { health: Health::Dead, ..claim }, seal);
+            self.state.suspects.remove(&(expiry_period, node));
+            let Member { claim, seal, .. } = self.state.member(node);
+            self.out.decide(DecisionKind::timeout(Awaited::Refutation, Address::Node(node)));
+            self.update_member(node, Claim { health: Health::Dead, ..claim }, seal);
         }
     }
 
     /// Marks a member that failed a probe as suspect, or as dead if suspicion is disabled.
-    pub fn on_probe_failed(&mut self, of: u16) {
-        let Member { claim, seal, .. } = self.state.member(of);
-        self.out.decide(DecisionKind::timeout(Awaited::Ack, Address::Node(of)));
-        let suspicion = self.swim.spec.suspicion;
-        let health = if suspicion { Health::Suspect } else { Health::Dead };
-        self.update_member(of, Claim { health, ..claim }, seal);
+    pub fn on_probe_failed(&mut self, node: u16) {
+        let Member { claim, seal, .. } = self.state.member(node);
+        self.out.decide(DecisionKind::timeout(Awaited::Ack, Address::Node(node)));
+        let health = if self.swim.spec.suspicion { Health::Suspect } else { Health::Dead };
+        self.update_member(node, Claim { health, ..claim }, seal);
     }
 
     /// Queues a member's status for gossip.
-    fn queue_gossip(&mut self, of: u16) {
-        self.set_gossip_count(of, Some(0));
+    fn queue_gossip(&mut self, node: u16) {
+        self.set_gossip_count(node, Some(0));
     }
 
-    /// Sets how many times the status of member `of` has been gossiped. `None` removes that member
+    /// Sets how many times the status of `node` has been gossiped. `None` removes that member
     /// from the gossip queue.
-    fn set_gossip_count(&mut self, of: u16, told: Option<u16>) {
-        let Some(member) = self.state.members.get_mut(&of) else { return };
-        if let Some(before) = std::mem::replace(&mut member.told, told) {
-            self.state.news.remove(&(before, of));
+    fn set_gossip_count(&mut self, node: u16, times_sent: Option<u16>) {
+        let Some(member) = self.state.members.get_mut(&node) else { return };
+        if let Some(old_count) = std::mem::replace(&mut member.told, times_sent) {
+            self.state.news.remove(&(old_count, node));
         }
-        if let Some(told) = told {
-            self.state.news.insert((told, of));
+        if let Some(times_sent) = times_sent {
+            self.state.news.insert((times_sent, node));
         }
     }
 
@@ -166,13 +185,17 @@ impl Step<'_> {
         if self.state.news.is_empty() {
             return updates;
         }
+
+        // Fill the remaining room from the queue. Each update leaves the queue once it has been
+        // sent `retransmit_limit` times.
         let retransmit_limit = self.swim.tellings();
         let room = NEWS_MAX - updates.len();
         let picked: SmallVec<[(u16, u16); NEWS_MAX]> =
-            self.state.news.iter().filter(|(_, of)| *of != to).take(room).copied().collect();
-        for (told, of) in picked {
-            updates.push(self.state.as_news(of));
-            self.set_gossip_count(of, Some(told + 1).filter(|told| *told < retransmit_limit));
+            self.state.news.iter().filter(|(_, node)| *node != to).take(room).copied().collect();
+        for (times_sent, node) in picked {
+            updates.push(self.state.as_news(node));
+            let is_finished = times_sent + 1 >= retransmit_limit;
+            self.set_gossip_count(node, if is_finished { None } else { Some(times_sent + 1) });
         }
         updates
     }
@@ -180,8 +203,9 @@ impl Step<'_> {
 
 /// Returns whether the incarnation is signed by the member it belongs to. Incarnation 0 needs no
 /// signature.
-fn has_valid_signature(updates: &MembershipUpdate) -> bool {
-    let (incarnation, owner) = (updates.claim.incarnation, Address::Node(updates.of));
+fn has_valid_signature(update: &MembershipUpdate) -> bool {
+    let incarnation = update.claim.incarnation;
+    let owner = Address::Node(update.of);
     incarnation == 0
-        || updates.seal.is_some_and(|seal| seal.signer() == owner && *seal.value() == incarnation)
+        || update.seal.is_some_and(|seal| seal.signer() == owner && *seal.value() == incarnation)
 }

@@ -1,4 +1,9 @@
 //! SWIM messages and membership updates.
+//!
+//! A member *probes* another with a `Ping`. If no `Ack` arrives, it sends a `PingRequest` to a few
+//! *helpers*, which ping the target for it (an *indirect* probe). Any message can also carry gossip
+//! about which members are alive. An *incarnation* is a number that a member raises to refute
+//! gossip that it has failed.
 
 use smallvec::SmallVec;
 
@@ -75,6 +80,10 @@ pub struct Message {
     /// Piggybacked membership updates; usually empty.
     pub news: SmallVec<[MembershipUpdate; 1]>,
 }
+
+// Trace and display metadata for each kind of message. `fields` names the numbers that
+// `Message::detail` returns: `for` is the member that started the probe, and `news` is the number
+// of membership updates.
 
 pub static PING: MessageKind =
     MessageKind {

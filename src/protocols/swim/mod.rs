@@ -13,6 +13,7 @@
 //! | `membership_updates.rs` | precedence and dissemination of updates |
 //! | `rejoining.rs` | what a restarted member is told, and its probe numbers |
 //! | `byzantine.rs` | message forgery and bit flips |
+//! | `diagram.rs` | the table of what each member believes |
 //! | `status_report.rs` | status reports for the UI |
 //!
 //! # Two components
@@ -100,7 +101,7 @@ pub const LAST_PERIODS: u64 = 3;
 /// Configuration of a SWIM group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch that a reader turns by name")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch that users set by name")]
 pub struct SwimSpec {
     /// Protocol period: the interval between a member's probes. At least three times
     /// `ping_timeout`.
@@ -157,6 +158,7 @@ impl SwimSpec {
         super::check_range("helpers", u64::from(self.helpers), 0..=20)?;
         super::check_range("suspicion_rounds", u64::from(self.suspicion_rounds), 1..=100)?;
         super::check_range("lambda", u64::from(self.lambda), 1..=20)?;
+        // A direct probe takes one round trip, and an indirect probe takes two more.
         if self.period.0 >= self.ping_timeout.0 * 3 {
             return Ok(());
         }

@@ -1,4 +1,12 @@
-//! Event handlers for protocol periods, probes and acks.
+//! A SWIM member's event handlers for protocol periods, probes and acks.
+//!
+//! Once per period, a member pings a peer. If the ack is late, it asks a few *helpers* to ping that
+//! peer for it. If the period ends without an ack, the probe has failed. In a ping or an ack, `by`
+//! is the member that started the probe, and `number` identifies the probe.
+//!
+//! A member's *incarnation* is a number that it raises to refute gossip that it has failed.
+//! `out.react` and `out.ignore` only tell the UI what the node did with the event. `out.note` adds
+//! a record to the trace.
 
 use std::sync::Arc;
 
@@ -36,9 +44,12 @@ impl<'a> Step<'a> {
     /// overrides any gossip that it is suspect or dead.
     pub fn boot(&mut self, disk: Option<&Stable>) {
         let period = self.swim.spec.period;
-        let first = if self.swim.spec.synchronous { period } else { Span(1) };
-        self.out.arm(Timer::Period, first..=period);
+        // Start the first period after a random delay, or after exactly one period if all members
+        // are to act at the same time.
+        let earliest = if self.swim.spec.synchronous { period } else { Span(1) };
+        self.out.arm(Timer::Period, earliest..=period);
         self.state.period = period_at_boot(self.out.monotonic());
+
         let incarnation = disk.map_or(0, |disk| disk.incarnation.saturating_add(1));
         self.out.note(ProtocolEvent::Role { role: Role::Member, epoch: incarnation });
         if incarnation > 0 {
@@ -75,44 +86,55 @@ impl<'a> Step<'a> {
     }
 
     fn incarnation_of(&self, key: u64) -> Option<u64> {
-        let of = u16::try_from(key).ok().filter(|of| (1..=self.swim.nodes).contains(of))?;
-        let claim = self.state.member(of).claim;
+        let node = u16::try_from(key).ok()?;
+        if !(1..=self.swim.nodes).contains(&node) {
+            return None;
+        }
+        let claim = self.state.member(node).claim;
         (claim.health != Health::Dead).then_some(claim.incarnation)
     }
 
     fn deliver(&mut self, from: Address, msg: &Message) {
-        let Some(node) = from.node().filter(|node| *node <= self.swim.nodes) else { return };
+        let Some(sender) = from.node().filter(|node| *node <= self.swim.nodes) else { return };
         self.apply_updates(from, &msg.news);
         match msg.body {
-            Body::Ping { by, number } => {
-                self.out.react(Reaction::AnswersPing);
-                let ack = Body::Ack { target: self.state.me, by, number };
-                if by == node && self.is_rejoining(number) && !self.out.has_rules_of_0_7() {
-                    self.send_with_failures(node, ack);
-                } else {
-                    self.send(node, ack);
-                }
-            }
-            Body::PingRequest { target, number } => {
-                if self.is_peer(target) {
-                    self.out.react(Reaction::ProbesFor { target });
-                    self.send(target, Body::Ping { by: node, number });
-                } else {
-                    self.out.ignore(Reason::Invalid);
-                }
-            }
-            Body::Ack { target, by, number } => self.on_ack(node, target, by, number),
+            Body::Ping { by, number } => self.on_ping(sender, by, number),
+            Body::PingRequest { target, number } => self.on_ping_request(sender, target, number),
+            Body::Ack { target, by, number } => self.on_ack(sender, target, by, number),
         }
     }
 
-    fn is_peer(&self, of: u16) -> bool {
-        (1..=self.swim.nodes).contains(&of) && of != self.state.me
+    /// Acks a ping. A member that has just restarted is also told of all known failures, except in
+    /// the replay of a run recorded by faultlab 0.7 or earlier.
+    fn on_ping(&mut self, from: u16, by: u16, number: u64) {
+        self.out.react(Reaction::AnswersPing);
+        let ack = Body::Ack { target: self.state.me, by, number };
+        let is_direct = by == from;
+        if is_direct && self.is_rejoining(number) && !self.out.has_rules_of_0_7() {
+            self.send_with_failures(from, ack);
+        } else {
+            self.send(from, ack);
+        }
+    }
+
+    /// Pings `target` on behalf of the member `from`.
+    fn on_ping_request(&mut self, from: u16, target: u16, number: u64) {
+        if !self.is_peer(target) {
+            return self.out.ignore(Reason::Invalid);
+        }
+        self.out.react(Reaction::ProbesFor { target });
+        self.send(target, Body::Ping { by: from, number });
+    }
+
+    fn is_peer(&self, node: u16) -> bool {
+        (1..=self.swim.nodes).contains(&node) && node != self.state.me
     }
 
     /// Handles an ack from member `from`. If this member pinged `target` on behalf of member `by`
     /// (an indirect probe), it forwards the target's ack to `by`.
     fn on_ack(&mut self, from: u16, target: u16, by: u16, number: u64) {
         if by != self.state.me {
+            // This member is a helper. Forward only an ack that comes from the target itself.
             if self.is_peer(by) && from == target {
                 self.out.react(Reaction::ForwardsAck { to: by });
                 self.send(by, Body::Ack { target, by, number });
@@ -121,9 +143,12 @@ impl<'a> Step<'a> {
             }
             return;
         }
-        let period = self.state.period;
+
+        // The ack is for this member. It ends the current probe only if it has that probe's number,
+        // which is the number of the period. Otherwise it is late, or answers an extra ping.
         if let Some(probe) = self.state.probe.as_mut()
-            && (probe.target, period) == (target, number)
+            && probe.target == target
+            && number == self.state.period
         {
             probe.answered = true;
             self.out.react(Reaction::EndsProbe { target });
@@ -138,6 +163,8 @@ impl<'a> Step<'a> {
         let period = self.swim.spec.period;
         self.out.arm(Timer::Period, period..=period);
         self.state.period += 1;
+
+        // Finish the previous period's probe, and update the counters for the status report.
         if let Some(probe) = self.state.probe.take() {
             self.state.probes += 1;
             if !probe.answered {
@@ -147,6 +174,7 @@ impl<'a> Step<'a> {
         }
         self.expire_suspects();
         self.reconnect();
+
         let Some(target) = self.next_target() else { return };
         self.ping_expiring_suspects(target);
         self.state.probe = Some(Probe { target, answered: false });
@@ -161,8 +189,10 @@ impl<'a> Step<'a> {
         let number = self.state.period;
         let mut helpers: SmallVec<[u16; 4]> = SmallVec::new();
         for _ in 0..self.swim.spec.helpers {
-            let fits = |s: &State, of| of != target && !helpers.contains(&of) && !s.is_dead(of);
-            let Some(helper) = self.random_peer(fits) else { break };
+            let can_help = |state: &State, node| {
+                node != target && !helpers.contains(&node) && !state.is_dead(node)
+            };
+            let Some(helper) = self.random_peer(can_help) else { break };
             helpers.push(helper);
         }
         for helper in helpers {
@@ -174,49 +204,55 @@ impl<'a> Step<'a> {
     /// about the suspicion, and the ping lets them refute it. Skips `probed`, the member that this
     /// period's regular probe pings anyway.
     fn ping_expiring_suspects(&mut self, probed: u16) {
-        let last = self.state.period + LAST_PERIODS;
-        let asked = self.state.suspects.range(..=(last, u16::MAX)).map(|(_, of)| *of);
-        let asked: SmallVec<[u16; 4]> = asked.filter(|of| *of != probed).collect();
-        asked.into_iter().for_each(|of| self.ping_with_status(of));
+        let latest_expiry = self.state.period + LAST_PERIODS;
+        // `suspects` is sorted by (expiry period, member ID).
+        let expiring = self.state.suspects.range(..=(latest_expiry, u16::MAX));
+        let suspects: SmallVec<[u16; 4]> =
+            expiring.map(|(_, node)| *node).filter(|node| *node != probed).collect();
+        for suspect in suspects {
+            self.ping_with_status(suspect);
+        }
     }
 
-    /// Pings member `of` outside the probe schedule. The only purpose is to tell `of` that it is
+    /// Pings `node` outside the probe schedule. The only purpose is to tell `node` that it is
     /// considered suspect or dead.
-    fn ping_with_status(&mut self, of: u16) {
+    fn ping_with_status(&mut self, node: u16) {
         // Use probe number 0. Real probes are numbered from 1, so the ack to this ping cannot be
         // mistaken for the ack to a probe.
-        self.send(of, Body::Ping { by: self.state.me, number: 0 });
+        self.send(node, Body::Ping { by: self.state.me, number: 0 });
     }
 
     /// Occasionally pings a member that was declared dead. The ping tells the member so, and if it
     /// is in fact alive, it refutes the claim.
     fn reconnect(&mut self) {
-        if !self.swim.spec.reconnect
-            || self.state.dead.is_empty()
-            || self.out.draw(&(1..=RECONNECT_PERIODS)) > 1
-        {
+        if !self.swim.spec.reconnect || self.state.dead.is_empty() {
             return;
         }
-        let from = self.out.draw(&(1..=u64::from(self.swim.nodes))) as u16;
-        let later = self.state.dead.range(from..).next();
-        let dead = later.or_else(|| self.state.dead.get_min()).copied();
-        if let Some(of) = dead {
-            self.ping_with_status(of);
+        let skips_this_period = self.out.draw(&(1..=RECONNECT_PERIODS)) > 1;
+        if skips_this_period {
+            return;
+        }
+
+        // Take the first dead member at or after a random ID, wrapping around.
+        let start = self.out.draw(&(1..=u64::from(self.swim.nodes))) as u16;
+        let dead = &self.state.dead;
+        if let Some(&node) = dead.range(start..).next().or_else(|| dead.get_min()) {
+            self.ping_with_status(node);
         }
     }
 
     /// Returns the next probe target, or `None` if all peers are dead.
     fn next_target(&mut self) -> Option<u16> {
         if !self.swim.spec.round_robin {
-            return self.random_peer(|s, of| !s.is_dead(of));
+            return self.random_peer(|state, node| !state.is_dead(node));
         }
         // Look for a live peer in the rest of the current probe order. If there is none, reshuffle
         // and scan the whole order once more.
         for _ in 0..2 {
-            while let Some(of) = self.state.order.get(self.state.place).copied() {
+            while let Some(node) = self.state.order.get(self.state.place).copied() {
                 self.state.place += 1;
-                if !self.state.is_dead(of) {
-                    return Some(of);
+                if !self.state.is_dead(node) {
+                    return Some(node);
                 }
             }
             self.shuffle();
@@ -227,31 +263,38 @@ impl<'a> Step<'a> {
     /// Reshuffles the probe order (Fisher-Yates), seeded by a single random draw.
     fn shuffle(&mut self) {
         let me = self.state.me;
-        let mut order: Vec<u16> = (1..=self.swim.nodes).filter(|of| *of != me).collect();
+        let mut order: Vec<u16> = (1..=self.swim.nodes).filter(|node| *node != me).collect();
         let mut rng = self.out.draw(&(0..=u64::MAX - 1));
         for last in (1..order.len()).rev() {
             rng = mix(rng);
             order.swap(last, (rng % (last as u64 + 1)) as usize);
         }
-        (self.state.order, self.state.place) = (Arc::from(order), 0);
+        self.state.order = Arc::from(order);
+        self.state.place = 0;
     }
 
-    /// Picks a random peer that satisfies `fits`.
-    fn random_peer(&mut self, fits: impl Fn(&State, u16) -> bool) -> Option<u16> {
-        let others = self.swim.nodes - 1;
-        if others == 0 {
+    /// Picks a random peer that is eligible, or returns `None` if there is none.
+    fn random_peer(&mut self, is_eligible: impl Fn(&State, u16) -> bool) -> Option<u16> {
+        let peer_count = self.swim.nodes - 1;
+        if peer_count == 0 {
             return None;
         }
+        // Positions count from 1, and skip this member's own ID.
         let me = self.state.me;
-        let name = |place: u16| if place >= me { place + 1 } else { place };
-        let mut drawn = 1;
+        let peer_at = |position: u16| if position >= me { position + 1 } else { position };
+
+        let mut position = 1;
         for _ in 0..DRAWS_MAX {
-            drawn = self.out.draw(&(1..=u64::from(others))) as u16;
-            if fits(self.state, name(drawn)) {
-                return Some(name(drawn));
+            position = self.out.draw(&(1..=u64::from(peer_count))) as u16;
+            if is_eligible(self.state, peer_at(position)) {
+                return Some(peer_at(position));
             }
         }
-        (0..others).map(|k| name((drawn + k) % others + 1)).find(|of| fits(self.state, *of))
+
+        // Scan all peers, starting after the last one drawn.
+        (0..peer_count)
+            .map(|offset| peer_at((position + offset) % peer_count + 1))
+            .find(|peer| is_eligible(self.state, *peer))
     }
 
     /// Sends a message with piggybacked updates.

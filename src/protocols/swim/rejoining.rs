@@ -1,15 +1,26 @@
 //! What a restart changes: the member's probe numbers, and what its peers tell it.
 //!
-//! A restarted member holds every other to be alive, and the gossip about earlier failures has ended.
-//! Its own probes would take up to two passes through the group to find them. So its first pings are
-//! answered with every known failure, as `memberlist` sends its whole state to a member that joins.
+//! A restarted member assumes that all others are alive, and the gossip about earlier failures has
+//! ended. Its own probes would take up to two passes through the group to find them. So the acks
+//! to its first pings list every known failure, as `memberlist` sends its whole state to a member
+//! that joins.
+//!
+//! A probe's number is that of the protocol period in which it starts. It has two parts, so that a
+//! peer can tell from a ping that its sender has just restarted:
+//!
+//! ```text
+//!   high 40 bits: time of the boot, in µs | low 24 bits: periods since the boot
+//! ```
+//!
+//! A member that has been up since the start of the run booted at time 0. `memberlist` is a widely
+//! used SWIM library.
 
 use super::message::{Body, Health, Message};
 use super::probing::Step;
 use crate::sim::{Address, Instant};
 
-/// A period's number has the time of the boot in its high bits, and counts the periods since then in
-/// this many low bits. An ack to a probe from an earlier boot therefore matches no later probe.
+/// Number of low bits of a period number that count the periods since the boot. The high bits
+/// differ for each boot, so a late ack to a probe from an earlier boot matches no later probe.
 const COUNT_BITS: u32 = 24;
 
 /// Returns the period number of a member that boots at `now`, by its monotonic clock.
@@ -23,27 +34,32 @@ pub(super) const fn periods_since_boot(period: u64) -> u64 {
 }
 
 impl Step<'_> {
-    /// Returns whether a probe with this number is among the first after a restart. Several count,
-    /// because a probe may be lost, or reach a member that has just restarted too.
+    /// Returns whether the probe `number` is among its sender's first after a restart. The very
+    /// first is not enough, because it may be lost, or reach a member that has just restarted too.
     pub fn is_rejoining(&self, number: u64) -> bool {
         let count = periods_since_boot(number);
-        count != number && count <= u64::from(self.swim.tellings())
+        // The two differ if the high bits hold a boot time other than 0.
+        let has_restarted = count != number;
+        // Allow as many probes as the number of times that an update is gossiped.
+        let retransmit_limit = u64::from(self.swim.tellings());
+        has_restarted && count <= retransmit_limit
     }
 
     /// Sends a message that also lists every member that is suspected or declared dead.
     pub fn send_with_failures(&mut self, to: u16, body: Body) {
-        let mut news = self.updates_for(to);
-        let gossiped: Vec<u16> = news.iter().map(|update| update.of).collect();
-        let failed = self.state.suspects.iter().map(|(_, of)| of).chain(&self.state.dead);
-        for of in failed.filter(|of| !gossiped.contains(of)) {
-            let mut update = self.state.as_news(*of);
-            // An old death may be out of date, so the member gets a chance to refute it.
+        let mut updates = self.updates_for(to);
+        let gossiped: Vec<u16> = updates.iter().map(|update| update.of).collect();
+        let failed = self.state.suspects.iter().map(|(_, node)| node).chain(&self.state.dead);
+        for node in failed.filter(|node| !gossiped.contains(node)) {
+            let mut update = self.state.as_news(*node);
+            // Report a dead member only as suspect. It may have come back since it was declared
+            // dead, and can then refute the suspicion.
             if self.swim.spec.suspicion {
                 update.claim.health = Health::Suspect;
             }
-            news.push(update);
+            updates.push(update);
         }
         self.state.sent += 1;
-        self.out.send(Address::Node(to), Message { body, news });
+        self.out.send(Address::Node(to), Message { body, news: updates });
     }
 }

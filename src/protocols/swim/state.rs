@@ -1,4 +1,8 @@
 //! State of a SWIM member: its membership view, gossip queue and probe order.
+//!
+//! In each protocol *period*, a member *probes* (pings) one peer. A peer that does not respond is
+//! suspected, and later declared dead. It can refute either by raising its *incarnation* number.
+//! `State::members` is the view itself; `suspects`, `dead` and `news` are indexes into it.
 
 use std::sync::Arc;
 
@@ -106,41 +110,43 @@ impl State {
         }
     }
 
-    /// Returns what this node believes about member `of`.
-    pub fn member(&self, of: u16) -> Member {
-        self.members.get(&of).copied().unwrap_or_default()
+    /// Returns what this member believes about `node`.
+    pub fn member(&self, node: u16) -> Member {
+        self.members.get(&node).copied().unwrap_or_default()
     }
 
     /// Returns whether a member is declared dead.
-    pub fn is_dead(&self, of: u16) -> bool {
-        !self.dead.is_empty() && self.dead.contains(&of)
+    pub fn is_dead(&self, node: u16) -> bool {
+        !self.dead.is_empty() && self.dead.contains(&node)
     }
 
     /// Returns a member's current status as a membership update.
-    pub fn as_news(&self, of: u16) -> MembershipUpdate {
-        let Member { claim, seal, .. } = self.member(of);
-        MembershipUpdate { of, claim, seal }
+    pub fn as_news(&self, node: u16) -> MembershipUpdate {
+        let Member { claim, seal, .. } = self.member(node);
+        MembershipUpdate { of: node, claim, seal }
     }
 
-    /// Returns whether this node believes member `of` to be alive, suspect or dead.
-    pub fn health(&self, of: u16) -> Health {
-        self.member(of).claim.health
+    /// Returns whether this member believes `node` to be alive, suspect or dead.
+    pub fn health(&self, node: u16) -> Health {
+        self.member(node).claim.health
     }
 
+    /// Returns an invariant that this state violates, if any.
     pub(super) fn broken_invariant(&self) -> Option<&'static str> {
-        let own = Claim { incarnation: self.incarnation, health: Health::Alive };
-        if self.member(self.me).claim != own {
+        let alive_now = Claim { incarnation: self.incarnation, health: Health::Alive };
+        if self.member(self.me).claim != alive_now {
             return Some("a member holds itself to be alive, in its current incarnation");
         }
-        for (of, Member { claim, over, told, .. }) in &self.members {
-            let will_expire = *over > self.period && self.suspects.contains(&(*over, *of));
+        for (node, Member { claim, over: expiry_period, told: times_sent, .. }) in &self.members {
+            let will_expire =
+                *expiry_period > self.period && self.suspects.contains(&(*expiry_period, *node));
             if will_expire != (claim.health == Health::Suspect) {
                 return Some("exactly the suspects have a suspicion timeout running");
             }
-            if self.is_dead(*of) != (claim.health == Health::Dead) {
+            if self.is_dead(*node) != (claim.health == Health::Dead) {
                 return Some("exactly the dead members are left out of the probes");
             }
-            if told.is_some_and(|told| !self.news.contains(&(told, *of))) {
+            if times_sent.is_some_and(|count| !self.news.contains(&(count, *node))) {
                 return Some("an update that is still to be gossiped is in the queue");
             }
         }

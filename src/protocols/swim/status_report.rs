@@ -1,5 +1,7 @@
 //! Builds a member's status summary and its detailed report, for display in the UI.
 
+use itertools::Itertools;
+
 use super::Swim;
 use super::rejoining::periods_since_boot;
 use super::state::State;
@@ -10,19 +12,23 @@ use crate::sim::{Address, NodeStatus, Report, Role};
 const LISTED_MEMBERS_MAX: usize = 6;
 
 impl Swim {
-    pub(super) fn status_summary(&self, s: &State) -> NodeStatus {
+    /// Fills in the status that all protocols share. SWIM has no log, so `length` is the number of
+    /// members not declared dead, and `decided` the number of suspects.
+    pub(super) fn status_summary(&self, state: &State) -> NodeStatus {
         NodeStatus {
             role: Role::Member,
-            epoch: s.incarnation,
+            epoch: state.incarnation,
             leader: None,
-            length: u64::from(self.nodes) - s.dead.len() as u64,
-            decided: s.suspects.len() as u64,
+            length: u64::from(self.nodes) - state.dead.len() as u64,
+            decided: state.suspects.len() as u64,
         }
     }
 
-    pub(super) fn full_report(&self, s: &State) -> Report {
-        let (all, dead) = (usize::from(self.nodes), s.dead.len());
-        let probe = match s.probe {
+    /// Builds the labelled rows that describe the membership view, the probes and the gossip queue.
+    pub(super) fn full_report(&self, state: &State) -> Report {
+        let member_count = usize::from(self.nodes);
+        let dead_count = state.dead.len();
+        let probe = match state.probe {
             None => "none".to_owned(),
             Some(probe) => {
                 let answered = if probe.answered { " (acked)" } else { "" };
@@ -31,16 +37,19 @@ impl Swim {
         };
         let order = if self.spec.round_robin { "round-robin" } else { "random" };
         let rows = vec![
-            ("incarnation", s.incarnation.to_string()),
-            ("alive", format!("{} of {all}", all - dead)),
-            ("suspects", format_members(s.suspects.iter().map(|(_, of)| *of), s.suspects.len())),
-            ("dead", format_members(s.dead.iter().copied(), dead)),
+            ("incarnation", state.incarnation.to_string()),
+            ("alive", format!("{} of {member_count}", member_count - dead_count)),
+            (
+                "suspects",
+                format_members(state.suspects.iter().map(|(_, node)| *node), state.suspects.len()),
+            ),
+            ("dead", format_members(state.dead.iter().copied(), dead_count)),
             ("probes", format!("{probe}; {order}, every {}", self.spec.period)),
-            ("unanswered", format!("{} of {}", s.unanswered, s.probes)),
-            ("messages", format_message_rate(s.sent, periods_since_boot(s.period))),
-            ("gossip queue", s.news.len().to_string()),
+            ("unanswered", format!("{} of {}", state.unanswered, state.probes)),
+            ("messages", format_message_rate(state.sent, periods_since_boot(state.period))),
+            ("gossip queue", state.news.len().to_string()),
         ];
-        Report { glance: self.status_summary(s), rows, ..Report::default() }
+        Report { glance: self.status_summary(state), rows, ..Report::default() }
     }
 }
 
@@ -50,12 +59,10 @@ fn format_message_rate(sent: u64, periods: u64) -> String {
     format!("{sent}, {}.{} per period", tenths / 10, tenths % 10)
 }
 
-fn format_members(of: impl Iterator<Item = u16>, count: usize) -> String {
+fn format_members(members: impl Iterator<Item = u16>, count: usize) -> String {
     match count {
         0 => "none".to_owned(),
-        1..=LISTED_MEMBERS_MAX => {
-            of.map(|of| Address::Node(of).to_string()).collect::<Vec<_>>().join(" ")
-        }
+        1..=LISTED_MEMBERS_MAX => members.map(Address::Node).join(" "),
         many => format!("{many} members"),
     }
 }

@@ -1,35 +1,63 @@
 //! The consensus rules from algorithm 1 of the Tendermint paper, labeled with their line numbers
 //! there.
+//!
+//! Each `try_` method is one of the paper's `upon` rules. It acts if its condition holds, and
+//! returns whether it did. A *polka* is a quorum of prevotes for one block in one round.
+//! `state.promise` is the voting state that survives a crash: the validator's latest votes, its
+//! lock and `validValue`.
+//!
+//! In a round without faults, the rules fire in this order: `try_propose`, `try_prevote`,
+//! `try_lock` (which precommits) and `try_decide`. A *nil* vote is for no block. `rounds.settle`
+//! works out which stored rounds have a polka, and `state.begun` says whether the current round has
+//! started. `out.decide` only tells the UI what the validator did.
 
 use std::sync::Arc;
 
 use super::Timer;
 use super::event_handlers::Step;
 use super::message::{Commit, Message, Proposal, VoteKind};
-use super::state::{DecidedBlock, Delta, Phase, Promise, reached};
-use crate::protocols::common::blocks_and_mempool::{Block, bears};
+use super::received_votes::Choice;
+use super::state::{DecidedBlock, Delta, Phase, Promise, highest_reached};
+use crate::protocols::common::blocks_and_mempool::{Block, BlockId, faults_tolerated};
 use crate::protocols::common::kv_store::Applied;
-use crate::sim::{Address, ProtocolEvent};
-use crate::sim::{Awaited, DecisionKind, Peers};
+use crate::sim::{Address, Awaited, DecisionKind, Peers, ProtocolEvent};
+
+/// A vote for no block, which needs no justification.
+const NIL: Choice = (None, None);
 
 impl Step<'_> {
     /// Applies the consensus rules repeatedly until none can make progress.
     pub(super) fn advance(&mut self) {
-        while self.decide()
-            || self.skip_rounds()
-            || self.propose()
-            || self.prevote()
-            || self.lock_on_quorum()
-            || self.precommit_nil()
-            || self.arm_vote_timeouts()
-        {}
+        while self.try_one_rule() {}
+        self.arm_vote_timeouts();
+    }
+
+    /// Applies the first rule whose condition holds. Returns whether there was one.
+    fn try_one_rule(&mut self) -> bool {
+        let rules = [
+            Self::try_decide,
+            Self::try_skip_rounds,
+            Self::try_propose,
+            Self::try_prevote,
+            Self::try_lock,
+            Self::try_precommit_nil,
+        ];
+        for rule in rules {
+            if rule(self) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Starts a round of the current height (algorithm 1, line 11).
     pub(super) fn start_round(&mut self, round: u64) {
-        (self.state.round, self.state.phase) = (round, Phase::Propose);
-        (self.state.saw_polka, self.state.waits_prevotes, self.state.waits_precommits) =
-            (false, false, false);
+        self.state.round = round;
+        self.state.phase = Phase::Propose;
+        self.state.saw_polka = false;
+        self.state.waits_prevotes = false;
+        self.state.waits_precommits = false;
+
         self.out.disarm(Timer::Prevote);
         self.out.disarm(Timer::Precommit);
         // Start the timeout for the proposal (line 21 of the paper's algorithm). Unlike in the
@@ -40,36 +68,48 @@ impl Step<'_> {
 
     /// If this validator is the round's proposer, proposes the last block that it saw a quorum
     /// prevote (`validValue`), or else a new block (algorithm 1, lines 14 to 19).
-    fn propose(&mut self) -> bool {
-        let (height, round) = (self.state.height(), self.state.round);
-        let promised = self.state.promise.round == round && self.state.promise.proposed;
-        let turn = self.state.begun && self.config.proposer(height, round) == self.state.me;
-        if !turn || self.state.phase != Phase::Propose || promised {
+    fn try_propose(&mut self) -> bool {
+        let height = self.state.height();
+        let round = self.state.round;
+        let has_proposed = self.state.promise.round == round && self.state.promise.proposed;
+        if !self.is_in_phase(Phase::Propose) || self.proposer() != self.state.me || has_proposed {
             return false;
         }
-        let (block, valid_round) = match &self.state.promise.valid {
-            Some((valid, block)) => (Arc::clone(block), Some(*valid)),
+        let block = match &self.state.promise.valid {
+            Some((_, valid_block)) => Arc::clone(valid_block),
             None if self.state.pool.is_empty() => return false,
             None => {
+                // A new block has no undecided ancestors, so no request is already proposed.
                 let requests = self.state.pool.next_unapplied(&self.state.store, |_| false);
-                (Block::new(height, self.state.tip(), round, requests), None)
+                Block::new(height, self.state.tip(), round, requests)
             }
         };
+
         let promise = &mut self.state.promise;
-        (promise.height, promise.round, promise.phase) = (height, round, Phase::Propose);
-        (promise.prevote, promise.precommit, promise.proposed) = (None, None, true);
+        promise.height = height;
+        promise.round = round;
+        promise.phase = Phase::Propose;
+        promise.proposed = true;
+        promise.prevote = None;
+        promise.precommit = None;
         self.persist_voting_state();
+
+        let valid_round = self.state.valid_round();
         let signed = self.out.sign(Proposal { height, round, block, valid_round });
         self.broadcast(&Message::Propose(signed.clone()));
-        let valid = self.state.valid_round();
-        self.state.rounds.open(round, valid).proposals.push(signed);
+        self.state.round_mut(round).proposals.push(signed);
         true
+    }
+
+    /// Returns whether the current round has started and is in the given step.
+    fn is_in_phase(&self, phase: Phase) -> bool {
+        self.state.begun && self.state.phase == phase
     }
 
     /// Prevotes the proposal, or nil if it is invalid or conflicts with this validator's lock
     /// (algorithm 1, lines 22 and 28).
-    fn prevote(&mut self) -> bool {
-        if !self.state.begun || self.state.phase != Phase::Propose {
+    fn try_prevote(&mut self) -> bool {
+        if !self.is_in_phase(Phase::Propose) {
             return false;
         }
         self.state.rounds.settle(self.quorum());
@@ -77,150 +117,188 @@ impl Step<'_> {
         let Some(signed) = received.and_then(|received| received.proposals.first()) else {
             return false;
         };
-        let (by, proposal) = (signed.signer(), signed.value());
-        let (block, reason) = (Arc::clone(&proposal.block), proposal.valid_round);
-        let locked = self.state.locked();
-        let is_locked = locked.is_some_and(|(_, value)| value == block.id());
-        let free = match reason {
-            // A newly proposed block is acceptable unless this validator is locked on a different
-            // one (line 23 of the paper's algorithm).
-            None => locked.is_none() || is_locked,
-            // The block is proposed again, citing a prevote quorum in the earlier round `valid`.
-            // Wait until this validator has seen that quorum too. Then accept the block, unless
-            // this validator locked another one after round `valid` (algorithm 1, lines 28 and 29).
-            Some(valid) => {
-                let polka = self.state.rounds.polka(valid).filter(|_| valid < self.state.round);
-                if polka != Some(block.id()) {
-                    return false;
-                }
-                is_locked || locked.is_none_or(|(since, _)| since <= valid)
-            }
-        };
-        // A prevote cites an earlier round (`reason`) as its justification. If this validator is
-        // locked on the proposed block, cite the lock's round or a later one. Without that, a peer
-        // could mistake the prevote for a violation of a lock that this validator once held on
-        // another block.
-        let reason = reason.max(locked.filter(|_| is_locked).map(|(since, _)| since));
-        let valid = self.is_valid(&block);
-        for (good, by_rule) in [(valid, "validity check"), (free, "lock")] {
-            if !good && by != self.state.address() {
-                self.out.note(ProtocolEvent::Contained { by: by_rule, from: by });
-            }
+        let proposer = signed.signer();
+        let proposal = signed.value();
+        if !self.has_seen_cited_polka(proposal) {
+            return false;
         }
-        if !free {
-            self.out.decide(DecisionKind::KeepsLock(by));
+
+        let is_valid = self.is_valid(&proposal.block);
+        let violates_lock = self.violates_lock(proposal);
+        let choice = if is_valid && !violates_lock { self.prevote_for(proposal) } else { NIL };
+        if !is_valid {
+            self.report_rejection("validity check", proposer);
         }
-        let choice = if valid && free { (Some(block.id()), reason) } else { (None, None) };
+        if violates_lock {
+            self.report_rejection("lock", proposer);
+            self.out.decide(DecisionKind::KeepsLock(proposer));
+        }
         self.cast_vote(VoteKind::Prevote, choice);
         true
+    }
+
+    /// Returns whether this validator has seen the polka that the proposal cites, if any. A block
+    /// that is proposed again cites the earlier round in which a quorum prevoted it, and the
+    /// validator waits until it has those prevotes too (algorithm 1, line 28).
+    fn has_seen_cited_polka(&self, proposal: &Proposal) -> bool {
+        let Some(cited_round) = proposal.valid_round else { return true };
+        cited_round < self.state.round
+            && self.state.rounds.polka(cited_round) == Some(proposal.block.id())
+    }
+
+    /// Returns whether this validator's lock forbids a prevote for the proposal.
+    fn violates_lock(&self, proposal: &Proposal) -> bool {
+        let Some((locked_round, locked_block)) = self.state.locked() else { return false };
+        if locked_block == proposal.block.id() {
+            return false;
+        }
+        // A lock on another block rules out a new block (line 23), and a block whose cited quorum
+        // is older than the lock (line 29).
+        proposal.valid_round.is_none_or(|cited_round| cited_round < locked_round)
+    }
+
+    /// Returns the content of a prevote for the proposal.
+    ///
+    /// A prevote cites an earlier round as its justification. If this validator is locked on the
+    /// proposed block, it cites the lock's round or a later one. Without that, a peer could mistake
+    /// the prevote for a violation of a lock that this validator once held on another block.
+    fn prevote_for(&self, proposal: &Proposal) -> Choice {
+        let block = proposal.block.id();
+        let mut cited_round = proposal.valid_round;
+        if let Some((locked_round, locked_block)) = self.state.locked()
+            && locked_block == block
+        {
+            cited_round = cited_round.max(Some(locked_round));
+        }
+        (Some(block), cited_round)
+    }
+
+    /// Records in the trace that a safeguard rejected another validator's proposal.
+    fn report_rejection(&mut self, safeguard: &'static str, proposer: Address) {
+        if proposer != self.state.address() {
+            self.out.note(ProtocolEvent::Contained { by: safeguard, from: proposer });
+        }
     }
 
     /// Once a quorum has prevoted the proposal, records it as the block to propose in later rounds
     /// (`validValue`). If this validator has not yet precommitted, it also locks and precommits the
     /// proposal (algorithm 1, line 36).
-    fn lock_on_quorum(&mut self) -> bool {
+    fn try_lock(&mut self) -> bool {
         if !self.state.begun || self.state.phase < Phase::Prevote || self.state.saw_polka {
             return false;
         }
         self.state.rounds.settle(self.quorum());
-        let Some(received) = self.state.rounds.get(self.state.round) else { return false };
+        let round = self.state.round;
+        let Some(received) = self.state.rounds.get(round) else { return false };
         let Some(id) = received.polka else { return false };
         let Some(block) = received.block(id).cloned() else { return false };
         if !self.is_valid(&block) {
             return false;
         }
+
         self.state.saw_polka = true;
-        let round = self.state.round;
         self.state.promise.valid = Some((round, Arc::clone(&block)));
-        let locks = self.state.phase == Phase::Prevote;
-        if locks {
+        if self.state.phase == Phase::Prevote {
             self.state.promise.locked = Some((round, block));
             self.out.decide(DecisionKind::Locks);
-        }
-        let locked = self.state.locked().map_or(id, |(_, locked)| locked);
-        self.state.promise.grounds = self.state.rounds.prevotes_for(&[id, locked]);
-        if locks {
+            self.keep_prevotes(id);
             self.cast_vote(VoteKind::Precommit, (Some(id), None));
         } else {
+            self.keep_prevotes(id);
             self.persist_voting_state();
         }
         true
     }
 
+    /// Copies the prevotes for `valid_block` and for the locked block into the voting state, so
+    /// that the validator can still prove their polkas to its peers after a restart.
+    fn keep_prevotes(&mut self, valid_block: BlockId) {
+        let locked_block = self.state.locked().map_or(valid_block, |(_, block)| block);
+        self.state.promise.grounds = self.state.rounds.prevotes_for(&[valid_block, locked_block]);
+    }
+
     /// Precommits nil once a quorum has prevoted nil (algorithm 1, line 44).
-    fn precommit_nil(&mut self) -> bool {
-        if !self.state.begun || self.state.phase != Phase::Prevote {
+    fn try_precommit_nil(&mut self) -> bool {
+        if !self.is_in_phase(Phase::Prevote) {
             return false;
         }
         let received = self.state.rounds.get(self.state.round);
         if !received.is_some_and(|received| received.is_nil(self.quorum())) {
             return false;
         }
-        self.cast_vote(VoteKind::Precommit, (None, None));
+        self.cast_vote(VoteKind::Precommit, NIL);
         true
     }
 
     /// Starts the prevote or precommit timer once a quorum has cast that kind of vote, whether or
     /// not the votes agree. The timer limits the wait for the remaining validators' votes
     /// (algorithm 1, lines 34 and 47).
-    fn arm_vote_timeouts(&mut self) -> bool {
+    fn arm_vote_timeouts(&mut self) {
         if !self.state.begun {
-            return false;
+            return;
         }
-        let quorum = self.quorum();
-        let Some(received) = self.state.rounds.get(self.state.round) else { return false };
-        let prevotes = received.has_quorum(VoteKind::Prevote, quorum);
-        let precommits = received.has_quorum(VoteKind::Precommit, quorum);
-        if prevotes && self.state.phase == Phase::Prevote && !self.state.waits_prevotes {
+        let Some(received) = self.state.rounds.get(self.state.round) else { return };
+        let has_prevote_quorum = received.has_quorum(VoteKind::Prevote, self.quorum());
+        let has_precommit_quorum = received.has_quorum(VoteKind::Precommit, self.quorum());
+        if has_prevote_quorum && self.state.phase == Phase::Prevote && !self.state.waits_prevotes {
             self.state.waits_prevotes = true;
             self.out.arm(Timer::Prevote, self.config.round_timeout(self.state.round));
         }
-        if precommits && !self.state.waits_precommits {
+        if has_precommit_quorum && !self.state.waits_precommits {
             self.state.waits_precommits = true;
             self.out.arm(Timer::Precommit, self.config.round_timeout(self.state.round));
         }
-        false
     }
 
     /// Decides a block that a quorum precommitted in any single round (algorithm 1, line 49).
-    fn decide(&mut self) -> bool {
-        let quorum = self.quorum();
-        let mut found = None;
-        for (round, received) in self.state.rounds.iter() {
-            let Some((id, votes)) = received.committed(quorum) else { continue };
-            let Some(block) = self.state.rounds.block(id) else { continue };
-            found = Some((round, Arc::clone(block), votes));
-            break;
+    fn try_decide(&mut self) -> bool {
+        let Some(commit) = self.find_commit() else { return false };
+        if !self.is_valid(&commit.block) {
+            return false;
         }
-        let Some((round, block, votes)) = found else { return false };
-        self.is_valid(&block) && self.adopt_commit(Arc::new(Commit { block, round, votes }))
+        self.adopt_commit(Arc::new(commit));
+        true
+    }
+
+    /// Finds the first round in which a quorum precommitted a block that this validator has.
+    fn find_commit(&self) -> Option<Commit> {
+        let quorum = self.quorum();
+        for (round, received) in self.state.rounds.iter() {
+            if let Some((id, votes)) = received.committed(quorum)
+                && let Some(block) = self.state.rounds.block(id)
+            {
+                return Some(Commit { block: Arc::clone(block), round, votes });
+            }
+        }
+        None
     }
 
     /// Adopts a verified commit for the current height, responds to the clients and moves to the
     /// next height (algorithm 1, lines 50 to 54).
-    pub(super) fn adopt_commit(&mut self, commit: Arc<Commit>) -> bool {
+    pub(super) fn adopt_commit(&mut self, commit: Arc<Commit>) {
+        // Look for evidence of misbehavior before this height's votes are cleared.
         for vote in &*commit.votes {
             self.check_commit_vote(vote);
         }
         self.relay_conflicting_vote(&commit);
+
         let votes = self.state.rounds.all_votes();
         self.out.save(Delta::Decided(Arc::clone(&commit)));
         self.execute(&commit.block);
         self.state.pool.settle(&commit.block, &self.state.store);
         self.state.chain.push_back(DecidedBlock { commit, votes });
         self.next_height();
-        true
     }
 
     /// Applies a decided block's requests to the store and responds to their clients. Every
     /// validator does so, and a client waits for `f + 1` matching responses.
     fn execute(&mut self, block: &Block) {
-        let (out, slots) = (&mut *self.out, &mut self.state.slots);
         block.execute(&mut self.state.store, |call, applied| {
-            *slots += 1;
-            out.note(ProtocolEvent::Decided { slot: *slots, entry: block.slot(call) });
+            self.state.slots += 1;
+            let entry = block.slot(call);
+            self.out.note(ProtocolEvent::Decided { slot: self.state.slots, entry });
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied {
-                out.answer(call, outcome);
+                self.out.answer(call, outcome);
             }
         });
     }
@@ -229,23 +307,26 @@ impl Step<'_> {
     /// proposal or vote for the new height has arrived.
     fn next_height(&mut self) {
         let height = self.state.height();
+        // Reset the voting state, unless it is already for this height or a later one. That happens
+        // while the validator fetches blocks that it lost to disk corruption.
         if self.state.promise.height < height {
             self.state.promise = Promise { height, ..Promise::default() };
         }
         self.state.rounds.clear();
         self.state.ahead.clear();
-        (self.state.begun, self.state.round, self.state.phase) = (false, 0, Phase::Propose);
+        self.wait_before_round(0);
         self.state.resends = false;
         for timer in [Timer::Propose, Timer::Prevote, Timer::Precommit, Timer::Resend] {
             self.out.disarm(timer);
         }
+
         self.resume_stored_round();
         self.process_buffered();
         if !self.state.begun {
             self.report_role();
         }
         if !self.state.pool.is_empty() {
-            self.start_height();
+            self.ensure_round_started();
         }
         if self.is_behind() {
             self.arm_resend_timer();
@@ -254,12 +335,13 @@ impl Step<'_> {
 
     /// Skips to a later round that `f + 1` validators have reached, since at least one of them is
     /// honest (algorithm 1, line 55).
-    fn skip_rounds(&mut self) -> bool {
-        let later = reached(&self.state.ahead, bears(self.config.nodes) + 1);
-        let Some(round) = later.filter(|round| self.state.begun && *round > self.state.round)
-        else {
+    fn try_skip_rounds(&mut self) -> bool {
+        let Some(round) = highest_reached(&self.state.ahead, self.weak_quorum()) else {
             return false;
         };
+        if !self.state.begun || round <= self.state.round {
+            return false;
+        }
         self.start_round(round);
         true
     }
@@ -267,15 +349,15 @@ impl Step<'_> {
     /// Handles an expired timer. The propose and prevote timers cause a nil vote, and the precommit
     /// timer starts the next round (algorithm 1, lines 57 to 67). The resend timer retransmits
     /// messages.
-    pub(super) fn timeout(&mut self, timer: Timer) {
-        let proposer = Peers::of([self.config.proposer(self.state.height(), self.state.round)]);
+    pub(super) fn on_timeout(&mut self, timer: Timer) {
+        let proposer = Peers::of([self.proposer()]);
         match timer {
             Timer::Propose if self.state.phase == Phase::Propose => {
                 self.out.decide(DecisionKind::TimesOut(Awaited::Proposal, proposer));
-                self.cast_vote(VoteKind::Prevote, (None, None));
+                self.cast_vote(VoteKind::Prevote, NIL);
             }
             Timer::Prevote if self.state.phase == Phase::Prevote => {
-                self.cast_vote(VoteKind::Precommit, (None, None));
+                self.cast_vote(VoteKind::Precommit, NIL);
             }
             Timer::Precommit => {
                 self.out.decide(DecisionKind::TimesOut(Awaited::Precommits, proposer));
@@ -286,22 +368,32 @@ impl Step<'_> {
         }
     }
 
-    /// Moves to the next round. If there is nothing to decide, the round starts only once a request,
-    /// a proposal or a vote arrives, as round 0 does.
+    /// Moves to the next round. If there is nothing to decide, the round starts only once a
+    /// request, a proposal or a vote arrives, as round 0 does.
     fn next_round(&mut self) {
         let next = self.state.round.saturating_add(1);
         let has_work = !self.state.pool.is_empty()
             || self.state.promise.valid.is_some()
             || self.state.rounds.get(next).is_some();
-        // Until then, the rounds may have failed only because their proposers have crashed.
-        let has_tried_enough = self.state.round > u64::from(bears(self.config.nodes));
+        // Keep going until `f + 2` rounds (0 to `f + 1`) have failed. Until then, the rounds may
+        // have failed only because their proposers have crashed. Replays of runs from release 0.7.0
+        // or earlier always keep going.
+        let has_tried_enough = self.state.round > u64::from(faults_tolerated(self.config.nodes));
         if has_work || !has_tried_enough || self.out.has_rules_of_0_7() {
             return self.start_round(next);
         }
-        (self.state.begun, self.state.round, self.state.phase) = (false, next, Phase::Propose);
+
+        self.wait_before_round(next);
         self.out.disarm(Timer::Propose);
         self.out.disarm(Timer::Prevote);
         self.report_role();
+    }
+
+    /// Moves to `round` without starting it. `ensure_round_started` does that later.
+    fn wait_before_round(&mut self, round: u64) {
+        self.state.begun = false;
+        self.state.round = round;
+        self.state.phase = Phase::Propose;
     }
 
     /// Returns whether the block extends this validator's chain and its requests are valid

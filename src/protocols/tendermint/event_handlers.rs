@@ -1,11 +1,18 @@
 //! Event handling for one validator, and the casting of its votes.
+//!
+//! Any validator may relay a proposal or vote, so its sender (`from`) can differ from its `signer`.
+//! Calls of `out.react`, `out.ignore` and `out.count` only tell the UI what the validator did.
+//!
+//! Blocks are decided one *height* at a time, each in one or more *rounds*. The handlers here
+//! validate and store what arrives, and `advance` in `consensus_rules.rs` then acts on it.
+//! `state.promise` is the voting state that survives a crash. `ProtocolEvent::Contained` records in
+//! the trace that a safeguard caught a fault.
 
-use super::message::{Message, Proposal, Vote, VoteKind, signer};
+use super::message::{self, Message, Proposal, Vote, VoteKind};
 use super::received_votes::{Choice, PROPOSALS_MAX};
-use super::state::{Phase, State, reached};
+use super::state::{Phase, State, highest_reached};
 use super::{Tendermint, Timer};
-use crate::protocols::common::blocks_and_mempool;
-use crate::protocols::common::blocks_and_mempool::{bears, quorum};
+use crate::protocols::common::blocks_and_mempool::{faults_tolerated, is_genuine, quorum};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{
     Address, CallId, Counted, Event, Outbox, ProtocolEvent, Reaction, Reason, Role, Signed, Until,
@@ -33,7 +40,7 @@ impl Step<'_> {
                 };
                 self.deliver(node, msg);
             }
-            Event::Timeout(timer) => self.timeout(timer),
+            Event::Timeout(timer) => self.on_timeout(timer),
             Event::Request { call, .. } => self.on_request(call),
             Event::Saved(_) => return,
         }
@@ -43,6 +50,16 @@ impl Step<'_> {
     /// Returns the quorum size: more than two thirds of the validators.
     pub fn quorum(&self) -> u16 {
         quorum(self.config.nodes)
+    }
+
+    /// Returns `f + 1`, the smallest number of validators that must include an honest one.
+    pub fn weak_quorum(&self) -> u16 {
+        faults_tolerated(self.config.nodes) + 1
+    }
+
+    /// Returns the proposer of the current round.
+    pub fn proposer(&self) -> u16 {
+        self.config.proposer(self.state.height(), self.state.round)
     }
 
     /// Adds a request to the mempool, or resends the response if it was already applied.
@@ -55,11 +72,10 @@ impl Step<'_> {
             Some(Applied::Forgotten) => return self.out.ignore(Reason::Known),
             None => {}
         }
-        let request = self.out.signed_request();
-        if let Some(request) = request.filter(blocks_and_mempool::is_genuine) {
+        if let Some(request) = self.out.signed_request().filter(is_genuine) {
             self.state.pool.insert(request);
             self.out.react(Reaction::Keeps(Until::Ordered));
-            self.start_height();
+            self.ensure_round_started();
         }
     }
 
@@ -69,18 +85,15 @@ impl Step<'_> {
         match msg {
             Message::Propose(signed) => self.on_proposal(from, signed),
             Message::Vote(signed) => self.on_vote(from, signed),
-            Message::Status { height, round } => {
-                self.out.react(if height > self.state.height() {
-                    Reaction::AsksToCatchUp
-                } else {
-                    Reaction::HelpsCatchUp
-                });
-                self.on_status(from, height, round);
-            }
+            Message::Status { height, round } => self.on_status(from, height, round),
             Message::Known { proposals, votes } => {
                 self.out.react(Reaction::ChecksEvidence);
-                proposals.iter().for_each(|signed| self.on_proposal(from, signed.clone()));
-                votes.iter().for_each(|signed| self.on_vote(from, *signed));
+                for proposal in &*proposals {
+                    self.on_proposal(from, proposal.clone());
+                }
+                for vote in &*votes {
+                    self.on_vote(from, *vote);
+                }
             }
             Message::Decisions(commits) => {
                 self.out.react(Reaction::CatchesUp);
@@ -100,99 +113,119 @@ impl Step<'_> {
     /// Handles a proposal. It must be signed by the round's proposer, but any validator may relay
     /// it.
     fn on_proposal(&mut self, from: u16, signed: Signed<Proposal>) {
-        let proposal = signed.value();
-        let (height, round) = (proposal.height, proposal.round);
-        let by = self.config.proposer(height, round);
-        if signer(&signed, self.config.nodes) != Some(by) || proposal.block.height() != height {
+        let Proposal { height, round, .. } = *signed.value();
+        let block = &signed.value().block;
+        let proposer = self.config.proposer(height, round);
+        let is_from_proposer = message::signer(&signed, self.config.nodes) == Some(proposer);
+        if !is_from_proposer || block.height() != height {
             return self.out.ignore(Reason::Invalid);
         }
         if height != self.state.height() {
-            return self.on_other_height(from, by, height, Message::Propose(signed));
+            return self.on_other_height(from, proposer, height, Message::Propose(signed));
         }
-        if proposal.block.parent() != self.state.tip() {
+        // A parent other than the last decided block suggests a fork (see `evidence.rs`).
+        if block.parent() != self.state.tip() {
             self.out.ignore(Reason::Unknown);
             return self.on_unknown_parent(from);
         }
-        self.start_height();
-        if !self.should_store(by, round) {
+
+        self.ensure_round_started();
+        self.record_round(proposer, round);
+        if !self.should_store(proposer, round) {
             return self.out.ignore(Reason::OutOfRange);
         }
-        let valid = self.state.valid_round();
-        let received = self.state.rounds.open(round, valid);
-        if received.proposals.contains(&signed) {
+
+        let proposals = &mut self.state.round_mut(round).proposals;
+        if proposals.contains(&signed) {
             return self.out.ignore(Reason::Known);
         }
         self.out.react(Reaction::AcceptsProposal);
-        let second = received.proposals.len() == 1;
-        if received.proposals.len() < PROPOSALS_MAX {
-            received.proposals.push(signed);
+        // A second, different proposal for one round proves that the proposer equivocated.
+        let is_second_proposal = proposals.len() == 1;
+        if proposals.len() < PROPOSALS_MAX {
+            proposals.push(signed);
         }
-        if second {
-            self.accuse(by, height, "two proposals of one round");
+        if is_second_proposal {
+            self.accuse(proposer, height, "two proposals of one round");
         }
     }
 
     /// Handles a vote, which any validator may relay.
     fn on_vote(&mut self, from: u16, signed: Signed<Vote>) {
-        let vote = *signed.value();
-        let Some(by) = signer(&signed, self.config.nodes) else {
+        let Vote { kind, height, round, block, .. } = *signed.value();
+        let Some(signer) = message::signer(&signed, self.config.nodes) else {
             return self.out.ignore(Reason::Invalid);
         };
-        if vote.height != self.state.height() {
-            return self.on_other_height(from, by, vote.height, Message::Vote(signed));
+        if height != self.state.height() {
+            return self.on_other_height(from, signer, height, Message::Vote(signed));
         }
-        self.start_height();
-        self.check_vote(by, &signed);
-        if self.should_store(by, vote.round) {
-            let valid = self.state.valid_round();
-            let known = vote.block.is_none_or(|id| self.state.rounds.block(id).is_some());
-            let received = self.state.rounds.open(vote.round, valid);
-            received.add(by, signed, known);
-            let alike = received
-                .votes()
-                .filter(|it| (it.value().kind, it.value().block) == (vote.kind, vote.block));
-            let what = if vote.kind == VoteKind::Prevote {
-                Counted::Prevotes
-            } else {
-                Counted::Precommits
-            };
-            self.out.count(what, alike.count(), quorum(self.config.nodes));
-        } else {
-            self.out.ignore(Reason::OutOfRange);
+
+        self.ensure_round_started();
+        self.check_vote(signer, &signed);
+        self.record_round(signer, round);
+        if !self.should_store(signer, round) {
+            return self.out.ignore(Reason::OutOfRange);
+        }
+
+        // A signer's further votes are stored only if they are for nil or for a proposed block.
+        let is_block_known = block.is_none_or(|id| self.state.rounds.block(id).is_some());
+        let received = self.state.round_mut(round);
+        received.add(signer, signed, is_block_known);
+
+        // Tell the UI how many votes now agree with this one.
+        let votes = received.ballots(kind).values().flatten();
+        let matching = votes.filter(|vote| vote.value().block == block).count();
+        let counted = match kind {
+            VoteKind::Prevote => Counted::Prevotes,
+            VoteKind::Precommit => Counted::Precommits,
+        };
+        self.out.count(counted, matching, self.quorum());
+    }
+
+    /// Records that `signer` has reached `round`. If its previous round was two or more ahead of
+    /// this validator's, discards its votes in that round (see `should_store`).
+    fn record_round(&mut self, signer: u16, round: u64) {
+        let previous = self.highest_round_of(signer);
+        if round <= previous {
+            return;
+        }
+        self.state.ahead.insert(signer, round);
+        if self.is_far_ahead(previous) {
+            self.state.rounds.forget(previous, signer);
         }
     }
 
-    /// Returns whether to store a message that validator `by` signed for `round`.
+    /// Returns whether to store a message that `signer` signed for `round`.
     ///
     /// A validator may be two or more rounds ahead of this one. Of its messages for such rounds,
     /// only those for the highest round are kept. That is enough to decide when to skip ahead, and
     /// it keeps a Byzantine validator from exhausting memory.
-    fn should_store(&mut self, by: u16, round: u64) -> bool {
-        let next = self.state.round.saturating_add(1);
-        let latest = self.state.ahead.get(&by).copied().unwrap_or(0);
-        if round > latest {
-            self.state.ahead.insert(by, round);
-            if latest > next {
-                self.state.rounds.forget(latest, by);
-            }
-        }
-        round <= next || round >= latest
+    fn should_store(&self, signer: u16, round: u64) -> bool {
+        !self.is_far_ahead(round) || round >= self.highest_round_of(signer)
+    }
+
+    fn is_far_ahead(&self, round: u64) -> bool {
+        round > self.state.round.saturating_add(1)
+    }
+
+    fn highest_round_of(&self, node: u16) -> u64 {
+        self.state.ahead.get(&node).copied().unwrap_or(0)
     }
 
     /// Handles a proposal or vote for a past or future height. Messages for the next height are
     /// buffered until it starts.
-    fn on_other_height(&mut self, from: u16, by: u16, height: u64, msg: Message) {
+    fn on_other_height(&mut self, from: u16, signer: u16, height: u64, msg: Message) {
         if height < self.state.height() {
             self.out.react(Reaction::IsPastHeight);
-            return self.on_past_height(from, by, height, &msg);
+            return self.on_past_height(from, signer, height, &msg);
         }
-        self.out.react(Reaction::Keeps(Until::ItGetsThere));
-        let top = self.state.heights.entry(by).or_default();
-        *top = height.max(*top);
+
+        self.out.react(Reaction::Keeps(Until::CaughtUp));
+        self.state.record_height(signer, height);
         if height == self.state.height() + 1 {
-            let kept = self.state.early.iter().filter(|(of, _)| *of == by).count();
-            if kept < BUFFERED_MAX {
-                self.state.early.push((by, msg));
+            let buffered = self.state.early.iter().filter(|(node, _)| *node == signer).count();
+            if buffered < BUFFERED_MAX {
+                self.state.early.push((signer, msg));
             }
         }
         self.arm_resend_timer();
@@ -200,10 +233,10 @@ impl Step<'_> {
 
     /// Processes the messages that were buffered for the new height.
     pub fn process_buffered(&mut self) {
-        for (by, msg) in std::mem::take(&mut self.state.early) {
+        for (signer, msg) in std::mem::take(&mut self.state.early) {
             match msg {
-                Message::Propose(signed) => self.on_proposal(by, signed),
-                Message::Vote(signed) => self.on_vote(by, signed),
+                Message::Propose(signed) => self.on_proposal(signer, signed),
+                Message::Vote(signed) => self.on_vote(signer, signed),
                 _ => {}
             }
         }
@@ -211,13 +244,17 @@ impl Step<'_> {
 
     /// Returns whether an honest validator is known to be at a later height.
     pub fn is_behind(&self) -> bool {
-        let top = reached(&self.state.heights, bears(self.config.nodes) + 1);
-        top.is_some_and(|top| top > self.state.height()) || self.has_voted_at_later_height()
+        let honest_height = highest_reached(&self.state.heights, self.weak_quorum());
+        honest_height.is_some_and(|height| height > self.state.height())
+            || self.has_voted_at_later_height()
     }
 
     /// Starts the round that the validator has been waiting to start, if any. That is usually round
     /// 0 of a new height.
-    pub fn start_height(&mut self) {
+    ///
+    /// A validator that has lost decided blocks to disk corruption starts no round until it has
+    /// them again, because it may already have voted at this height.
+    pub fn ensure_round_started(&mut self) {
         if !self.state.begun && !self.has_voted_at_later_height() {
             self.state.begun = true;
             self.arm_resend_timer();
@@ -234,34 +271,52 @@ impl Step<'_> {
 
     /// Records in the trace whether this validator is the proposer of the current round.
     pub fn report_role(&mut self) {
-        let proposes = self.config.proposer(self.state.height(), self.state.round) == self.state.me;
-        let role = if proposes { Role::Proposer } else { Role::Validator };
+        let is_proposer = self.proposer() == self.state.me;
+        let role = if is_proposer { Role::Proposer } else { Role::Validator };
         self.out.note(ProtocolEvent::Role { role, epoch: self.state.height() });
     }
 
     /// Persists and broadcasts a vote in the current round.
-    pub fn cast_vote(&mut self, kind: VoteKind, (block, reason): Choice) {
-        let (height, round) = (self.state.height(), self.state.round);
-        let promise = &mut self.state.promise;
-        if promise.round != round {
-            (promise.prevote, promise.precommit, promise.proposed) = (None, None, false);
-        }
-        (promise.height, promise.round) = (height, round);
-        let (place, phase) = match kind {
-            VoteKind::Prevote => (&mut promise.prevote, Phase::Prevote),
-            VoteKind::Precommit => (&mut promise.precommit, Phase::Precommit),
-        };
-        (*place, promise.phase) = (Some((block, reason)), phase);
-        self.state.phase = self.state.promise.phase;
+    pub fn cast_vote(&mut self, kind: VoteKind, choice: Choice) {
+        self.record_vote(kind, choice);
         self.persist_voting_state();
-        let signed = self.out.sign(Vote { kind, height, round, block, reason });
+
+        let (block, reason) = choice;
+        let vote =
+            Vote { kind, height: self.state.height(), round: self.state.round, block, reason };
+        let signed = self.out.sign(vote);
         self.broadcast(&Message::Vote(signed));
-        let (me, valid) = (self.state.me, self.state.valid_round());
-        self.state.rounds.open(round, valid).add(me, signed, true);
-        let stale = match kind {
+        self.state.add_trusted_vote(self.state.me, signed);
+
+        // The vote ends the previous step, so its timeout no longer applies.
+        self.out.disarm(match kind {
             VoteKind::Prevote => Timer::Propose,
             VoteKind::Precommit => Timer::Prevote,
-        };
-        self.out.disarm(stale);
+        });
+    }
+
+    /// Records this validator's vote in its voting state, and moves to the step of that vote.
+    fn record_vote(&mut self, kind: VoteKind, choice: Choice) {
+        let height = self.state.height();
+        let promise = &mut self.state.promise;
+        // The first vote of a round replaces the record of the earlier round.
+        if promise.round != self.state.round {
+            promise.proposed = false;
+            promise.prevote = None;
+            promise.precommit = None;
+        }
+        promise.height = height;
+        promise.round = self.state.round;
+        match kind {
+            VoteKind::Prevote => {
+                promise.prevote = Some(choice);
+                promise.phase = Phase::Prevote;
+            }
+            VoteKind::Precommit => {
+                promise.precommit = Some(choice);
+                promise.phase = Phase::Precommit;
+            }
+        }
+        self.state.phase = promise.phase;
     }
 }

@@ -34,11 +34,19 @@
 
 use std::sync::Arc;
 
-use super::catch_up::{DECISIONS_MAX, votes_of};
+use super::catch_up::DECISIONS_MAX;
 use super::event_handlers::Step;
-use super::message::{Commit, Message, Vote, VoteKind, signer};
+use super::message::{self, Commit, Message, Vote, VoteKind};
+use super::received_votes::ROUNDS_MAX;
 use crate::protocols::common::blocks_and_mempool::BlockId;
 use crate::sim::{Address, ProtocolEvent, Signed};
+
+/// The type of message in which a peer sent a commit.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum CommitSource {
+    CatchUp,
+    Testimony,
+}
 
 /// Returns a description of the misbehavior, such as voting twice in one round, that votes `a` and
 /// `b` prove. Both must be from the same validator. Returns `None` if they do not conflict.
@@ -46,57 +54,61 @@ pub fn convicting(a: &Vote, b: &Vote) -> Option<&'static str> {
     if a.height != b.height {
         return None;
     }
-    if (a.kind, a.round) == (b.kind, b.round) {
-        let same = (a.block, a.reason) == (b.block, b.reason);
-        return (!same).then_some("two votes of one round");
+    if a.kind == b.kind && a.round == b.round {
+        let is_equivocation = a.block != b.block || a.reason != b.reason;
+        return is_equivocation.then_some("two votes of one round");
     }
-    let forgot = |first: &Vote, later: &Vote| {
-        first.kind == VoteKind::Precommit
-            && later.kind == VoteKind::Prevote
-            && first.round < later.round
-            && first.block.is_some()
-            && later.block.is_some()
-            && first.block != later.block
-            && later.reason.is_none_or(|reason| reason < first.round)
+    (is_amnesia(a, b) || is_amnesia(b, a)).then_some("a vote against its lock")
+}
+
+/// Returns whether `earlier` locked a block, and `later` prevotes another without justification.
+fn is_amnesia(earlier: &Vote, later: &Vote) -> bool {
+    let (Some(locked_block), Some(later_block)) = (earlier.block, later.block) else {
+        return false;
     };
-    (forgot(a, b) || forgot(b, a)).then_some("a vote against its lock")
+    earlier.kind == VoteKind::Precommit
+        && later.kind == VoteKind::Prevote
+        && earlier.round < later.round
+        && locked_block != later_block
+        && later.reason.is_none_or(|cited_round| cited_round < earlier.round)
 }
 
 impl Step<'_> {
     /// Checks a vote for the current height against its signer's earlier votes, and accuses the
     /// signer if they conflict.
-    pub(super) fn check_vote(&mut self, by: u16, signed: &Signed<Vote>) {
-        if self.state.accused.contains(&by) {
+    pub(super) fn check_vote(&mut self, signer: u16, signed: &Signed<Vote>) {
+        if self.state.accused.contains(&signer) {
             return;
         }
         let vote = signed.value();
         let proof =
-            self.state.rounds.votes_of(by).find_map(|known| convicting(known.value(), vote));
+            self.state.rounds.votes_of(signer).find_map(|known| convicting(known.value(), vote));
         if let Some(proof) = proof {
-            self.accuse(by, vote.height, proof);
+            self.accuse(signer, vote.height, proof);
         }
     }
 
     /// Checks whether one precommit from a commit proof conflicts with its signer's earlier votes
     /// at the current height. Does nothing if the signer is not a validator.
     pub(super) fn check_commit_vote(&mut self, signed: &Signed<Vote>) {
-        if let Some(by) = signer(signed, self.config.nodes) {
-            self.check_vote(by, signed);
+        if let Some(signer) = message::signer(signed, self.config.nodes) {
+            self.check_vote(signer, signed);
         }
     }
 
-    /// Checks a vote by validator `by` against that validator's votes in `known`. If they conflict,
-    /// accuses the validator and returns `true`.
+    /// Checks a vote by validator `signer` against that validator's votes in `known`. If they
+    /// conflict, accuses the validator and returns `true`.
     pub(super) fn accuse_if_conflicting(
         &mut self,
-        by: u16,
+        signer: u16,
         signed: &Signed<Vote>,
         known: &[Signed<Vote>],
     ) -> bool {
         let vote = signed.value();
-        let proof = votes_of(known, by).find_map(|known| convicting(known.value(), vote));
+        let mut same_signer = known.iter().filter(|other| other.signer() == Address::Node(signer));
+        let proof = same_signer.find_map(|other| convicting(other.value(), vote));
         if let Some(proof) = proof {
-            self.accuse(by, vote.height, proof);
+            self.accuse(signer, vote.height, proof);
         }
         proof.is_some()
     }
@@ -108,17 +120,17 @@ impl Step<'_> {
     /// The paper needs no such step, because it assumes that gossip delivers every vote to every
     /// validator.
     pub(super) fn relay_conflicting_vote(&mut self, commit: &Commit) {
+        let Some(received) = self.state.rounds.get(commit.round) else { return };
         let proposer = self.config.proposer(commit.block.height(), commit.round);
-        let (me, decided) = (self.state.me, commit.block.id());
-        let received = self.state.rounds.get(commit.round);
-        let of_proposer = received.into_iter().flat_map(|round| {
-            let cast = [round.prevotes.get(&proposer), round.precommits.get(&proposer)];
-            cast.into_iter().flatten().flatten()
-        });
-        let is_other = |vote: &&Signed<Vote>| vote.value().block.is_some_and(|id| id != decided);
-        let Some(other) = of_proposer.copied().find(|vote| is_other(&vote)) else { return };
-        for node in (1..=self.config.nodes).filter(|node| ![me, proposer].contains(node)) {
-            self.out.send(Address::Node(node), Message::Vote(other));
+        let conflicting = received
+            .votes_of(proposer)
+            .find(|vote| vote.value().block.is_some_and(|id| id != commit.block.id()));
+        let Some(vote) = conflicting else { return };
+
+        for node in 1..=self.config.nodes {
+            if node != self.state.me && node != proposer {
+                self.out.send(Address::Node(node), Message::Vote(*vote));
+            }
         }
     }
 
@@ -134,8 +146,13 @@ impl Step<'_> {
     pub(super) fn on_unknown_parent(&mut self, from: u16) {
         let height = self.state.height();
         if height > 1 {
-            self.send_catch_up(from, height.saturating_sub(DECISIONS_MAX).max(1));
+            self.send_decisions_below(from, height);
         }
+    }
+
+    /// Sends a peer the batch of decided blocks that leads up to `height`.
+    fn send_decisions_below(&mut self, peer: u16, height: u64) {
+        self.send_catch_up(peer, height.saturating_sub(DECISIONS_MAX));
     }
 
     /// Handles a valid commit that conflicts with this validator's decision at the same height.
@@ -146,28 +163,30 @@ impl Step<'_> {
     /// If they have the same parent, the chain forked at this height, and this validator broadcasts
     /// the votes that it saw at this height as evidence. It skips the broadcast if it already knew
     /// of a fork at this height or below. In that case it sends the votes to `from` alone, provided
-    /// that `should_reply` is set.
+    /// that the commit came in a catch-up message.
     pub(super) fn on_conflicting_commit(
         &mut self,
         from: u16,
         commit: &Arc<Commit>,
-        should_reply: bool,
+        source: CommitSource,
     ) {
         let height = commit.block.height();
-        let before = height.checked_sub(2).and_then(|k| self.state.chain.get(k as usize));
-        let parent = before.map_or(BlockId::GENESIS, |decided| decided.commit.block.id());
+        let previous = self.state.decided(height.saturating_sub(1));
+        let parent = previous.map_or(BlockId::GENESIS, |decided| decided.commit.block.id());
         if commit.block.parent() != parent {
-            return self.send_catch_up(from, height.saturating_sub(DECISIONS_MAX).max(1));
+            return self.send_decisions_below(from, height);
         }
+
         let Some(decided) = self.state.decided(height).cloned() else { return };
         self.cross_check_votes(&commit.votes, &decided.votes);
         self.cross_check_votes(&commit.votes, &decided.commit.votes);
+
         let testimony = Message::Testimony { commit: decided.commit, votes: decided.votes };
         if self.state.fork.is_none_or(|known| height < known) {
             self.state.fork = Some(height);
             self.out.note(ProtocolEvent::Other("the chain forks", [height, u64::from(from)]));
             self.broadcast(&testimony);
-        } else if should_reply {
+        } else if source == CommitSource::CatchUp {
             self.out.send(Address::Node(from), testimony);
         }
     }
@@ -175,28 +194,30 @@ impl Step<'_> {
     /// Handles a `Testimony` message, which lists the votes that a peer saw at the height where the
     /// chain forked. Checks those votes for evidence of misbehavior.
     pub(super) fn on_testimony(&mut self, from: u16, commit: &Arc<Commit>, votes: &[Signed<Vote>]) {
-        let most = 2 * super::received_votes::ROUNDS_MAX * usize::from(self.config.nodes);
-        if votes.len() > most || !commit.is_proven(self.config.nodes, self.quorum()) {
+        // A prevote and a precommit from every validator in every stored round.
+        let votes_max = 2 * ROUNDS_MAX * usize::from(self.config.nodes);
+        if votes.len() > votes_max || !commit.is_proven(self.config.nodes, self.quorum()) {
             return;
         }
         let Some(decided) = self.state.decided(commit.block.height()).cloned() else { return };
         if self.conflicts_with_decision(commit) {
-            self.on_conflicting_commit(from, commit, false);
+            self.on_conflicting_commit(from, commit, CommitSource::Testimony);
         }
-        for theirs in [votes, &commit.votes] {
-            self.cross_check_votes(theirs, &decided.votes);
-            self.cross_check_votes(theirs, &decided.commit.votes);
+        // Compare the peer's votes with the local ones, and then with each other.
+        for peer_votes in [votes, &commit.votes] {
+            self.cross_check_votes(peer_votes, &decided.votes);
+            self.cross_check_votes(peer_votes, &decided.commit.votes);
         }
         self.cross_check_votes(votes, votes);
     }
 
     /// Checks two sets of votes against each other for evidence of misbehavior.
-    fn cross_check_votes(&mut self, ours: &[Signed<Vote>], theirs: &[Signed<Vote>]) {
-        for vote in ours {
-            if let Some(by) = signer(vote, self.config.nodes)
-                && !self.state.accused.contains(&by)
+    fn cross_check_votes(&mut self, votes: &[Signed<Vote>], others: &[Signed<Vote>]) {
+        for vote in votes {
+            if let Some(signer) = message::signer(vote, self.config.nodes)
+                && !self.state.accused.contains(&signer)
             {
-                self.accuse_if_conflicting(by, vote, theirs);
+                self.accuse_if_conflicting(signer, vote, others);
             }
         }
     }

@@ -1,15 +1,18 @@
 //! The facts that Tendermint declares to the rest of the program.
+//!
+//! The UI and the analysis of a run know no protocol, so they call the functions in `FACTS` to
+//! interpret its messages and trace. A `Record` is one event in the trace, and a `Moment` is the
+//! state of the cluster at one time. A `MessageSummary` is a message's kind and up to four numbers,
+//! which `message.rs` names. [`Facts`] documents each field.
 
 use std::any::Any;
 
-use super::message::Message;
-use super::message::PROPOSAL;
-use crate::protocols::common::blocks_and_mempool;
-use crate::protocols::common::blocks_and_mempool::BlockId;
+use super::message::{Message, PROPOSAL, is_nil_vote};
+use crate::protocols::common::blocks_and_mempool::{self, BlockId};
 use crate::protocols::common::diagram::Moment;
 use crate::protocols::common::topic::{Topic, field};
 use crate::protocols::facts::{
-    Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, is,
+    Facts, Leadership, Notice, Proposal, Quorum, Sign, TimerPurpose, has_kind,
 };
 use crate::protocols::message_facts::{Claim, MessageFacts, Purpose, Tally};
 use crate::sim::names::{Contents, Item};
@@ -34,7 +37,7 @@ pub(crate) static FACTS: Facts = Facts {
     timer_names: &["propose timeout", "prevote timeout", "precommit timeout", "resend"],
     deciding_fields: &["round"],
     epoch,
-    own_state: super::diagram::own_state,
+    detailed_diagram: super::diagram::detailed_diagram,
     topic,
     waits: &[
         ("propose timeout", "a proposal"),
@@ -44,6 +47,8 @@ pub(crate) static FACTS: Facts = Facts {
     ..Facts::NEUTRAL
 };
 
+/// Returns the activity that a sent message belongs to, by which the UI groups messages: one
+/// height, or background retransmission.
 fn topic(record: &Record) -> Option<Topic> {
     let EventKind::Sent { detail, .. } = &record.what else { return None };
     if message(detail, None).purpose == Purpose::Background {
@@ -52,17 +57,23 @@ fn topic(record: &Record) -> Option<Topic> {
     Some(Topic::Instance("height", field(record, "height")?))
 }
 
+/// Returns the quorum for a cluster of `nodes` validators, all of which vote.
 pub(crate) fn quorum(nodes: u16) -> Quorum {
     Quorum::of_all(nodes, blocks_and_mempool::quorum(nodes).into())
 }
 
+/// Extracts the proposal from a `Proposal` message. Two that differ only in their digests show that
+/// the proposer equivocated.
 fn proposal(message: &MessageSummary) -> Option<Proposal> {
     let [sequence, epoch, digest, _] = message.values;
-    is(message, &PROPOSAL).then_some(Proposal { sequence, epoch, digest })
+    has_kind(message, &PROPOSAL).then_some(Proposal { sequence, epoch, digest })
 }
 
+/// Returns what a node noticed if the record is a sign of a fault, and which node it blames.
+///
+/// `Contained` means that the safeguard `by` caught a fault in data from the node `from`.
 fn notices(record: &Record) -> Option<Notice> {
-    let (of, sign) = match record.what {
+    let (suspect, sign) = match record.what {
         EventKind::Fired { timer: "propose timeout" | "prevote timeout" | "precommit timeout" } => {
             (None, Sign::RoundTimedOut)
         }
@@ -75,17 +86,20 @@ fn notices(record: &Record) -> Option<Notice> {
         EventKind::Noted(ProtocolEvent::Other("the chain forks", _)) => (None, Sign::SeesConflict),
         _ => return Notice::common(record),
     };
-    Notice::at(record, of, sign)
+    Notice::at(record, suspect, sign)
 }
 
+/// Classifies a message: why it is sent (`purpose`), how it counts towards a quorum (`tally`), and
+/// the block that it vouches for (`claim`), which a correct node gives to every peer alike.
 fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
     let mut facts = MessageFacts::default();
+    // `Claim::after` takes the number of fields before the block: height and round, or only height.
     match message.kind.name {
         "Proposal" => facts.claim = Some(Claim::after(2, message)),
         "Prevote" | "Precommit" => {
-            let vote = Tally::Broadcast { caption: "quorum reached", counts_proposer: false };
-            let is_nil = message.values[2] == 0;
-            facts.tally = (!is_nil).then_some(vote);
+            let tally = Tally::Broadcast { caption: "quorum reached", counts_proposer: false };
+            // The UI tallies only votes for a block, although nil votes can form a quorum too.
+            facts.tally = if is_nil_vote(message) { None } else { Some(tally) };
             facts.claim = Some(Claim::after(2, message));
         }
         "Testimony" => {
@@ -99,6 +113,8 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
     facts
 }
 
+/// Lists the blocks in a message, so that the UI can name them. Returns `None` if the message is of
+/// another protocol or has nothing to name.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
     Some(match message.downcast_ref()? {
         Message::Propose(proposal) => Contents::about([proposal.value().block.item()]),
@@ -106,16 +122,19 @@ fn contents(message: &dyn Any) -> Option<Contents<'_>> {
             Contents::about([vote_item(vote.value().height, vote.value().block)])
         }
         Message::Testimony { commit, .. } => Contents::about([commit.block.item()]),
-        Message::Decisions(commits) => Contents::details(commits.iter().map(|it| it.block.item())),
+        Message::Decisions(commits) => {
+            Contents::details(commits.iter().map(|commit| commit.block.item()))
+        }
         Message::Status { .. } | Message::Known { .. } | Message::Garbled => return None,
     })
 }
 
+/// Identifies for the UI what a vote is for: a block, or nil (no block) for `None`.
 pub(super) fn vote_item(height: u64, block: Option<BlockId>) -> Item {
     block.map_or(Item::word("nil"), |id| Item::Block { hash: id.0, height })
 }
 
-/// Between two heights a validator is in no round.
+/// Returns the validator's round. Between two heights it is in no round.
 fn epoch(moment: &Moment<'_>, node: u16) -> Option<(&'static str, u64)> {
     let state = moment.states::<super::Tendermint>()?.state(node);
     state.begun.then_some(("round", state.round))

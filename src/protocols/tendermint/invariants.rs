@@ -1,15 +1,20 @@
 //! Internal invariants of a correct validator, which tests check after each step.
+//!
+//! `state.promise` is the voting state that survives a crash: the validator's latest votes, the
+//! block that it is locked on, and its *valid block*, the last one that it saw a quorum prevote.
+//! Its field `grounds` holds those prevotes. `state.begun` says whether the current round has
+//! started, and `state.resends` whether the retransmission timer is armed.
 
 use std::collections::BTreeSet;
 
 use super::Tendermint;
-use super::message::{Vote, VoteKind};
+use super::message::VoteKind;
 use super::state::{Phase, State};
 use crate::protocols::common::blocks_and_mempool::quorum;
 use crate::sim::Signed;
 
 impl Tendermint {
-    /// Returns the first invariant that `state` violates.
+    /// Returns the description of the first invariant that `state` violates, if any.
     pub(super) fn first_broken_invariant(&self, state: &State) -> Option<&'static str> {
         let locked_round = state.locked().map(|(round, _)| round);
         let invariants = [
@@ -21,25 +26,29 @@ impl Tendermint {
         invariants.into_iter().find(|(holds, _)| !holds).map(|(_, invariant)| invariant)
     }
 
+    /// Returns whether the voting state has a quorum of prevotes for its `validValue`.
     fn can_prove_valid_block(&self, state: &State) -> bool {
         let Some((round, block)) = &state.promise.valid else { return true };
-        let supports = |signed: &&Signed<Vote>| {
+        let prevotes = state.promise.grounds.iter().filter(|signed| {
             let vote = signed.value();
-            (vote.kind, vote.round, vote.block) == (VoteKind::Prevote, *round, Some(block.id()))
-        };
-        let prevotes = state.promise.grounds.iter().filter(supports);
-        prevotes.map(Signed::signer).collect::<BTreeSet<_>>().len() >= quorum(self.nodes).into()
+            vote.kind == VoteKind::Prevote && vote.round == *round && vote.block == Some(block.id())
+        });
+        let signers: BTreeSet<_> = prevotes.map(Signed::signer).collect();
+        signers.len() >= usize::from(quorum(self.nodes))
     }
 }
 
-/// A validator that is behind its stored votes could vote twice in one step.
+/// Returns whether the validator's round and step agree with its stored votes. A validator that is
+/// behind its stored votes could vote twice in one step.
 fn step_matches_votes(state: &State) -> bool {
     let promise = &state.promise;
+    // The stored votes are for another height, so the validator must not be in a round.
     if promise.height != state.height() {
         return !state.begun;
     }
     if promise.round == state.round {
         return state.phase == promise.phase;
     }
+    // The validator has moved to a later round, in which it has not voted yet.
     promise.round < state.round && state.phase == Phase::Propose
 }

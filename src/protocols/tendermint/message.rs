@@ -1,4 +1,8 @@
 //! Tendermint messages, in protocol order (algorithm 1).
+//!
+//! The file also defines a `MessageKind` for each type of message, which says how the trace and the
+//! UI show it. `Message::detail` gives the values of the kind's `fields`, in order, padded with
+//! zeros to four.
 
 use std::sync::Arc;
 
@@ -63,7 +67,7 @@ impl Commit {
     /// Returns whether at least `quorum` distinct validators in `1..=nodes` precommitted the block
     /// in this round.
     pub fn is_proven(&self, nodes: u16, quorum: u16) -> bool {
-        let wanted = Vote {
+        let expected = Vote {
             kind: VoteKind::Precommit,
             height: self.block.height(),
             round: self.round,
@@ -71,12 +75,12 @@ impl Commit {
             reason: None,
         };
         // A valid commit lists its signers in strictly ascending order, which rules out duplicates.
-        let ordered = self.votes.is_sorted_by(|a, b| a.signer() < b.signer());
-        let good = |vote: &Signed<Vote>| {
-            let known = vote.signer().node().is_some_and(|node| (1..=nodes).contains(&node));
-            known && *vote.value() == wanted
-        };
-        ordered && self.votes.len() >= usize::from(quorum) && self.votes.iter().all(good)
+        self.votes.is_sorted_by(|a, b| a.signer() < b.signer())
+            && self.votes.len() >= usize::from(quorum)
+            && self
+                .votes
+                .iter()
+                .all(|vote| signer(vote, nodes).is_some() && *vote.value() == expected)
     }
 }
 
@@ -148,12 +152,12 @@ impl Message {
                 MessageSummary::new(&KNOWN, [proposals.len() as u64, votes.len() as u64, 0, 0])
             }
             Message::Decisions(commits) => {
-                let first = commits.first().map_or(0, |commit| commit.block.height());
-                MessageSummary::new(&DECISIONS, [first, commits.len() as u64, 0, 0])
+                let first_height = commits.first().map_or(0, |commit| commit.block.height());
+                MessageSummary::new(&DECISIONS, [first_height, commits.len() as u64, 0, 0])
             }
             Message::Testimony { commit, votes } => {
-                let values = [commit.block.height(), commit.block.id().short(), votes.len() as u64];
-                MessageSummary::new(&TESTIMONY, [values[0], values[1], values[2], 0])
+                let id = commit.block.id().short();
+                MessageSummary::new(&TESTIMONY, [commit.block.height(), id, votes.len() as u64, 0])
             }
             Message::Garbled => MessageSummary::new(&GARBLED, [0; 4]),
         }
@@ -222,11 +226,17 @@ pub static GARBLED: MessageKind =
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Decisions" => ("catch-up reply", "catch-up"),
-        "Prevote" if summary.values[2] == 0 => ("Prevote nil", "nil"),
-        "Precommit" if summary.values[2] == 0 => ("Precommit nil", "nil"),
+        "Prevote" if is_nil_vote(summary) => ("Prevote nil", "nil"),
+        "Precommit" if is_nil_vote(summary) => ("Precommit nil", "nil"),
         "Known" => ("resent votes", "votes"),
         "Testimony" => ("evidence", "evidence"),
         "Garbled" => ("corrupt", "corrupt"),
         _ => return None,
     })
+}
+
+/// Returns whether the summary of a prevote or precommit is that of a vote for nil.
+pub(super) fn is_nil_vote(summary: &MessageSummary) -> bool {
+    let [_height, _round, block, _] = summary.values;
+    block == 0
 }

@@ -18,7 +18,8 @@
 //! | `evidence.rs` | proof of misbehavior |
 //! | `byzantine.rs` | Byzantine behavior and bit flips |
 //! | `invariants.rs` | internal invariants, for tests |
-//! | `status_report.rs` | status reports |
+//! | `status_report.rs`, `diagram.rs` | status reports and diagrams for the UI |
+//! | `facts.rs` | what the rest of the program may know about Tendermint |
 //!
 //! # The problem
 //!
@@ -101,8 +102,8 @@ pub use received_votes::{Choice, Round, Rounds};
 use serde::{Deserialize, Serialize};
 pub use state::{DecidedBlock, Delta, Phase, Promise, Stable, State};
 
-use super::common::blocks_and_mempool::bears;
-use super::{Entry as Listed, InvalidSetting, ProtocolSpec, TIMER_MAX};
+use super::common::blocks_and_mempool::faults_tolerated;
+use super::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec, TIMER_MAX};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_tendermint::*;
 use crate::protocols::common::leader_rotation;
@@ -142,7 +143,7 @@ impl TendermintSpec {
 }
 
 /// Catalogue entry for Tendermint: its description, fault tolerance and checked properties.
-pub static ENTRY: Listed = Listed {
+pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "tendermint",
     also: &["cometbft"],
     title: "BFT consensus on a chain of blocks, with two votes per round",
@@ -216,11 +217,11 @@ impl Tendermint {
         leader_rotation::tendermint_proposer(height, round, self.nodes)
     }
 
-    /// Returns the timeout for a round.
+    /// Returns the timeout for a round, as the range that `Outbox::arm` takes.
     fn round_timeout(&self, round: u64) -> RangeInclusive<Span> {
-        let wait = self.spec.timeout.0.saturating_add(self.spec.delta.0.saturating_mul(round));
-        let wait = Span(wait).min(TIMER_MAX);
-        wait..=wait
+        let increase = self.spec.delta.0.saturating_mul(round);
+        let timeout = Span(self.spec.timeout.0.saturating_add(increase)).min(TIMER_MAX);
+        timeout..=timeout
     }
 }
 
@@ -235,11 +236,16 @@ impl Protocol for Tendermint {
         let me = me.node().expect("only members of the cluster run the protocol");
         let mut state = State::new(me);
         if let Some(disk) = disk {
-            let (slots, broken) = state.restore(disk);
-            out.note(ProtocolEvent::Restored(slots.into()));
-            if broken {
+            let (entries, is_corrupt) = state.restore(disk);
+            out.note(ProtocolEvent::Restored(entries.into()));
+            if is_corrupt {
                 out.note(ProtocolEvent::Contained { by: "hash chain", from: Address::Node(me) });
             }
+
+            // Restore the stored votes unless their height has since been decided. They are ahead
+            // of the chain if corruption has destroyed decided blocks, and must then be kept so
+            // that the validator does not vote again. Replays of runs from release 0.7.0 or earlier
+            // drop them.
             state.promise.height = state.height();
             let is_ahead = disk.promise.height > state.height() && !out.has_rules_of_0_7();
             if disk.promise.height == state.height() || is_ahead {
@@ -284,7 +290,7 @@ impl Protocol for Tendermint {
     }
 
     fn calls(&self) -> Calls {
-        Calls { asks: Asks::All, matching: bears(self.nodes) + 1 }
+        Calls { asks: Asks::All, matching: faults_tolerated(self.nodes) + 1 }
     }
 
     fn forge(
@@ -297,8 +303,8 @@ impl Protocol for Tendermint {
         byzantine::forge(state, msg, signer)
     }
 
-    fn flip(what: Flip<'_, Tendermint>, bit: u64) -> bool {
-        byzantine::flip_bit(what, bit)
+    fn flip(target: Flip<'_, Tendermint>, bit: u64) -> bool {
+        byzantine::flip_bit(target, bit)
     }
 }
 

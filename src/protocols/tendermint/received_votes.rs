@@ -1,4 +1,9 @@
 //! The proposals and votes that a validator has received for one height, by round.
+//!
+//! In each round, one validator proposes a block, and all validators vote twice: a *prevote* and
+//! then a *precommit*. A *nil* vote is for no block. A *polka* is a quorum of prevotes for one
+//! block in one round. A Byzantine validator may *equivocate* by sending conflicting proposals or
+//! votes, so several are stored per signer.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -56,25 +61,30 @@ impl Round {
         self.prevotes.values().chain(self.precommits.values()).flatten()
     }
 
-    /// Adds a vote by validator `by`. The validator's first prevote and first precommit are always
-    /// stored. A further, conflicting vote is stored only if `known` is set, and only up to
-    /// `VOTES_MAX` votes of each kind. The caller sets `known` if the vote is for nil or for a
-    /// block that it knows.
-    pub fn add(&mut self, by: u16, signed: Signed<Vote>, known: bool) {
-        let ballots = match signed.value().kind {
+    /// Iterates over one validator's prevotes and precommits.
+    pub(super) fn votes_of(&self, node: u16) -> impl Iterator<Item = &Signed<Vote>> {
+        let both_kinds = [&self.prevotes, &self.precommits];
+        both_kinds.into_iter().filter_map(move |by_signer| by_signer.get(&node)).flatten()
+    }
+
+    /// Adds a vote by validator `signer`. The validator's first prevote and first precommit are
+    /// always stored. A further, conflicting vote is stored only if `is_block_known`, and only up
+    /// to `VOTES_MAX` votes of each kind. For a nil vote, the caller sets `is_block_known`.
+    pub fn add(&mut self, signer: u16, vote: Signed<Vote>, is_block_known: bool) {
+        let by_signer = match vote.value().kind {
             VoteKind::Prevote => &mut self.prevotes,
             VoteKind::Precommit => &mut self.precommits,
         };
-        let cast = ballots.entry(by).or_default();
-        let room = cast.is_empty() || known && cast.len() < VOTES_MAX;
-        if room && !cast.contains(&signed) {
-            cast.push(signed);
+        let stored = by_signer.entry(signer).or_default();
+        let has_room = stored.is_empty() || (is_block_known && stored.len() < VOTES_MAX);
+        if has_room && !stored.contains(&vote) {
+            stored.push(vote);
         }
     }
 
-    /// Returns the first vote of this kind received from validator `by`.
-    pub fn first(&self, kind: VoteKind, by: u16) -> Option<Signed<Vote>> {
-        self.ballots(kind).get(&by)?.first().copied()
+    /// Returns the first vote of this kind received from validator `signer`.
+    pub fn first(&self, kind: VoteKind, signer: u16) -> Option<Signed<Vote>> {
+        self.ballots(kind).get(&signer)?.first().copied()
     }
 
     /// Returns whether a quorum has voted, regardless of the value.
@@ -83,24 +93,28 @@ impl Round {
     }
 
     /// Returns the block, if any, that has a quorum of votes of the given `kind` (prevote or
-    /// precommit). Only votes for which `counts` returns `true` are counted.
+    /// precommit), among those for which `is_counted` returns `true`. If equivocation gives several
+    /// blocks a quorum, returns the one with the lowest hash.
     fn quorum_block(
         &self,
         kind: VoteKind,
         quorum: u16,
-        counts: impl Fn(&Vote) -> bool,
+        is_counted: impl Fn(&Vote) -> bool,
     ) -> Option<BlockId> {
         if !self.has_quorum(kind, quorum) {
             return None;
         }
         let mut tally: SmallVec<[(BlockId, u16); 2]> = SmallVec::new();
-        for cast in self.ballots(kind).values() {
-            let good = cast.iter().map(Signed::value).filter(|vote| counts(vote));
-            let mut blocks: SmallVec<[BlockId; 2]> = good.filter_map(|vote| vote.block).collect();
+        for signer_votes in self.ballots(kind).values() {
+            // A signer counts once for each block that it voted for.
+            let counted = signer_votes.iter().map(Signed::value).filter(|vote| is_counted(vote));
+            let mut blocks: SmallVec<[BlockId; 2]> =
+                counted.filter_map(|vote| vote.block).collect();
             blocks.sort_unstable();
             blocks.dedup();
+
             for block in blocks {
-                match tally.iter_mut().find(|(known, _)| *known == block) {
+                match tally.iter_mut().find(|(id, _)| *id == block) {
                     Some((_, count)) => *count += 1,
                     None => tally.push((block, 1)),
                 }
@@ -113,25 +127,24 @@ impl Round {
     /// one per signer.
     pub fn committed(&self, quorum: u16) -> Option<(BlockId, Arc<[Signed<Vote>]>)> {
         let block = self.quorum_block(VoteKind::Precommit, quorum, |_| true)?;
-        let of = |cast: &SmallVec<[Signed<Vote>; 1]>| {
-            cast.iter().find(|vote| vote.value().block == Some(block)).copied()
-        };
-        Some((block, self.precommits.values().filter_map(of).collect()))
+        let precommits = self.precommits.values().filter_map(|signer_votes| {
+            signer_votes.iter().find(|vote| vote.value().block == Some(block))
+        });
+        Some((block, precommits.copied().collect()))
     }
 
     /// Returns whether a quorum prevoted nil.
     pub fn is_nil(&self, quorum: u16) -> bool {
-        let nil = self
+        let nil_voters = self
             .prevotes
             .values()
-            .filter(|cast| cast.iter().any(|vote| vote.value().block.is_none()));
-        nil.count() >= usize::from(quorum)
+            .filter(|votes| votes.iter().any(|vote| vote.value().block.is_none()));
+        nil_voters.count() >= usize::from(quorum)
     }
 
     /// Finds a proposed block by its hash.
     pub fn block(&self, id: BlockId) -> Option<&Arc<Block>> {
-        let blocks = self.proposals.iter().map(|signed| &signed.value().block);
-        blocks.into_iter().find(|block| block.id() == id)
+        self.proposals.iter().map(|signed| &signed.value().block).find(|block| block.id() == id)
     }
 }
 
@@ -147,11 +160,13 @@ impl Rounds {
 
     /// Returns the stored messages of `round` for modification, creating an empty entry if
     /// necessary. If `ROUNDS_MAX` rounds are already stored, first evicts the oldest round other
-    /// than `valid`. `valid` is the last round in which this validator saw a prevote quorum.
-    pub fn open(&mut self, round: u64, valid: Option<u64>) -> &mut Round {
-        if self.0.len() >= ROUNDS_MAX && !self.0.contains_key(&round) {
-            let old = self.0.keys().copied().find(|old| Some(*old) != valid);
-            old.and_then(|old| self.0.remove(&old));
+    /// than `valid_round`, the last round in which this validator saw a prevote quorum.
+    pub fn open(&mut self, round: u64, valid_round: Option<u64>) -> &mut Round {
+        let needs_room = self.0.len() >= ROUNDS_MAX && !self.0.contains_key(&round);
+        if needs_room
+            && let Some(oldest) = self.0.keys().copied().find(|stored| Some(*stored) != valid_round)
+        {
+            self.0.remove(&oldest);
         }
         self.0.entry(round).or_default()
     }
@@ -160,19 +175,16 @@ impl Rounds {
     /// cite an earlier round as its justification. It then counts only once that earlier round is
     /// known to have a quorum for the same block.
     pub fn settle(&mut self, quorum: u16) {
-        let mut polkas: SmallVec<[(u64, BlockId); 4]> = SmallVec::new();
+        let mut earlier_polkas: SmallVec<[(u64, BlockId); 4]> = SmallVec::new();
         for (round, received) in &mut self.0 {
-            if received.polka.is_none() && received.has_quorum(VoteKind::Prevote, quorum) {
-                let known = |vote: &Vote| match vote.reason {
-                    None => true,
-                    Some(reason) => {
-                        let polka = polkas.iter().find(|(round, _)| *round == reason);
-                        polka.map(|(_, block)| *block) == vote.block
-                    }
-                };
-                received.polka = received.quorum_block(VoteKind::Prevote, quorum, known);
+            if received.polka.is_none() {
+                received.polka = received.quorum_block(VoteKind::Prevote, quorum, |prevote| {
+                    is_justified(prevote, &earlier_polkas)
+                });
             }
-            polkas.extend(received.polka.map(|block| (*round, block)));
+            if let Some(block) = received.polka {
+                earlier_polkas.push((*round, block));
+            }
         }
     }
 
@@ -193,18 +205,16 @@ impl Rounds {
 
     /// Iterates over the votes of one validator.
     pub fn votes_of(&self, node: u16) -> impl Iterator<Item = &Signed<Vote>> {
-        self.0.values().flat_map(move |round| {
-            let cast = [round.prevotes.get(&node), round.precommits.get(&node)];
-            cast.into_iter().flatten().flatten()
-        })
+        self.0.values().flat_map(move |round| round.votes_of(node))
     }
 
     /// Returns all prevotes for any of `blocks`.
     pub fn prevotes_for(&self, blocks: &[BlockId]) -> Arc<[Signed<Vote>]> {
         let prevotes = self.0.values().flat_map(|round| round.prevotes.values().flatten());
-        let is_for =
-            |vote: &Signed<Vote>| vote.value().block.is_some_and(|id| blocks.contains(&id));
-        prevotes.filter(|vote| is_for(vote)).copied().collect()
+        prevotes
+            .filter(|vote| vote.value().block.is_some_and(|id| blocks.contains(&id)))
+            .copied()
+            .collect()
     }
 
     /// Returns the votes of all rounds.
@@ -214,15 +224,12 @@ impl Rounds {
 
     /// Removes a validator's votes from one round.
     pub fn forget(&mut self, round: u64, node: u16) {
-        if let Some(received) = self.0.get_mut(&round) {
-            received.prevotes.remove(&node);
-            received.precommits.remove(&node);
-            if received.prevotes.is_empty()
-                && received.precommits.is_empty()
-                && received.proposals.is_empty()
-            {
-                self.0.remove(&round);
-            }
+        let Some(received) = self.0.get_mut(&round) else { return };
+        received.prevotes.remove(&node);
+        received.precommits.remove(&node);
+        let has_votes = !received.prevotes.is_empty() || !received.precommits.is_empty();
+        if !has_votes && received.proposals.is_empty() {
+            self.0.remove(&round);
         }
     }
 
@@ -230,4 +237,12 @@ impl Rounds {
     pub fn clear(&mut self) {
         self.0.clear();
     }
+}
+
+/// Returns whether a prevote cites no round, or a round whose polka is for the same block. `polkas`
+/// lists each round that has one, with its block.
+fn is_justified(prevote: &Vote, polkas: &[(u64, BlockId)]) -> bool {
+    let Some(cited_round) = prevote.reason else { return true };
+    let polka = polkas.iter().find(|(round, _)| *round == cited_round);
+    polka.map(|(_, block)| *block) == prevote.block
 }

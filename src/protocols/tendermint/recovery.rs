@@ -10,11 +10,15 @@
 //! | the precommits of the round before | peers that are still in that round can leave it |
 //!
 //! Peers return its votes of earlier rounds (see `catch_up.rs`).
+//!
+//! The voting state is `state.promise`. Its field `grounds` holds the votes of the last two rows.
+//!
+//! The *valid block* is the last one that the validator saw a quorum prevote. `has_rules_of_0_7` is
+//! true only when replaying a run that was recorded with release 0.7.0 or earlier.
 
 use super::event_handlers::Step;
 use super::message::{Vote, VoteKind};
-use super::state::Delta;
-use crate::sim::Signed;
+use super::state::{Delta, Promise};
 
 impl Step<'_> {
     /// Persists the voting state. Messages sent afterwards are held until the write is durable;
@@ -23,8 +27,9 @@ impl Step<'_> {
         let mut promise = self.state.promise.clone();
         let previous =
             self.state.round.checked_sub(1).and_then(|round| self.state.rounds.get(round));
-        // This validator may be the only one that received a quorum of precommits. One validator in
-        // a later round is too few to make the others skip to it, so they need those precommits.
+        // Store the previous round's precommits too. This validator may be the only one that
+        // received a quorum of them and moved on. Peers skip to a later round only if `f + 1`
+        // validators are in it, so they need those precommits to follow.
         if let Some(previous) = previous
             && !self.out.has_rules_of_0_7()
         {
@@ -43,6 +48,7 @@ impl Step<'_> {
     /// Resumes after a start or restart.
     pub(super) fn recover(&mut self) {
         self.resume_stored_round();
+        // Resuming a round has reported the role already.
         if !self.state.begun {
             self.report_role();
         }
@@ -55,28 +61,36 @@ impl Step<'_> {
     /// current height. Restores the stored votes, including its own, so that they can be resent.
     pub(super) fn resume_stored_round(&mut self) {
         let promise = &self.state.promise;
-        let has_signed = promise.proposed || promise.prevote.or(promise.precommit).is_some();
+        let has_signed =
+            promise.proposed || promise.prevote.is_some() || promise.precommit.is_some();
         if !has_signed || self.has_voted_at_later_height() {
             return;
         }
-        let promise = promise.clone();
-        let height = promise.height;
-        let round = promise.round;
-        let own = [(VoteKind::Prevote, promise.prevote), (VoteKind::Precommit, promise.precommit)];
-        let own = own.map(|(kind, choice)| {
-            choice.map(|(block, reason)| self.out.sign(Vote { kind, height, round, block, reason }))
-        });
-        let valid = self.state.valid_round();
-        for vote in promise.grounds.iter().chain(own.iter().flatten()) {
-            let by = vote.signer().node().unwrap_or_default();
-            self.state.rounds.open(vote.value().round, valid).add(by, *vote, true);
-        }
-        // Each write adds the precommits anew.
-        let is_prevote = |vote: &&Signed<Vote>| vote.value().kind == VoteKind::Prevote;
-        self.state.promise.grounds = promise.grounds.iter().filter(is_prevote).copied().collect();
+        self.restore_votes();
+
         self.state.begun = true;
-        self.start_round(round);
-        self.state.phase = promise.phase;
+        self.start_round(self.state.promise.round);
+        self.state.phase = self.state.promise.phase;
         self.arm_resend_timer();
+    }
+
+    /// Adds the votes in the voting state to the received votes, and signs the validator's own
+    /// again.
+    fn restore_votes(&mut self) {
+        let Promise { height, round, prevote, precommit, grounds, .. } = self.state.promise.clone();
+        for vote in &*grounds {
+            let signer = vote.signer().node().unwrap_or_default();
+            self.state.add_trusted_vote(signer, *vote);
+        }
+        for (kind, choice) in [(VoteKind::Prevote, prevote), (VoteKind::Precommit, precommit)] {
+            if let Some((block, reason)) = choice {
+                let vote = self.out.sign(Vote { kind, height, round, block, reason });
+                self.state.add_trusted_vote(self.state.me, vote);
+            }
+        }
+
+        // Keep only the prevotes, because each write adds the precommits anew.
+        let prevotes = grounds.iter().filter(|vote| vote.value().kind == VoteKind::Prevote);
+        self.state.promise.grounds = prevotes.copied().collect();
     }
 }

@@ -1,4 +1,11 @@
 //! A validator's durable and volatile state (algorithm 1, lines 1 to 9).
+//!
+//! `Stable` is what the validator has on disk, and a `Delta` is one write to it. `State` is what it
+//! has in memory.
+//!
+//! Blocks are decided one *height* at a time, each in one or more *rounds*. A round has three
+//! steps: a proposal, a *prevote* and a *precommit*. A validator that precommits a block is
+//! *locked* on it, which restricts its prevotes in later rounds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,7 +13,7 @@ use std::sync::Arc;
 use imbl::Vector;
 
 use super::message::{Commit, Message, Vote};
-use super::received_votes::{Choice, Rounds};
+use super::received_votes::{Choice, Round, Rounds};
 use crate::protocols::common::blocks_and_mempool::{Block, BlockId, Pool};
 use crate::protocols::common::kv_store::Store;
 use crate::sim::{Address, Signed, Slot};
@@ -110,7 +117,7 @@ pub struct DecidedBlock {
 
 /// A validator's volatile state, which is lost in a crash.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a `first time` of its own in the paper")]
+#[expect(clippy::struct_excessive_bools, reason = "the paper has a `first time` rule for each")]
 pub struct State {
     /// This validator's node number.
     pub me: u16,
@@ -196,21 +203,24 @@ impl State {
     ///
     /// Returns one log entry per restored request, and whether a corrupt block was found.
     pub fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
-        let mut slots = Vec::new();
+        let mut entries = Vec::new();
+        let mut is_corrupt = false;
         for commit in &disk.chain {
-            let proves = commit.votes.first().map(|vote| vote.value().block);
-            let fits = commit.block.height() == self.height()
-                && commit.block.parent() == self.tip()
-                && proves == Some(Some(commit.block.id()));
-            if !fits {
-                return (slots, true);
+            let block = &commit.block;
+            let extends_chain = block.height() == self.height() && block.parent() == self.tip();
+            let matches_votes =
+                commit.votes.first().is_some_and(|vote| vote.value().block == Some(block.id()));
+            if !extends_chain || !matches_votes {
+                is_corrupt = true;
+                break;
             }
-            commit.block.execute(&mut self.store, |call, _| slots.push(commit.block.slot(call)));
-            self.slots = slots.len() as u64;
+
+            block.execute(&mut self.store, |call, _| entries.push(block.slot(call)));
+            self.slots = entries.len() as u64;
             let votes = Arc::clone(&commit.votes);
             self.chain.push_back(DecidedBlock { commit: Arc::clone(commit), votes });
         }
-        (slots, false)
+        (entries, is_corrupt)
     }
 
     /// Returns the current height, which is the first undecided one.
@@ -225,7 +235,8 @@ impl State {
 
     /// Returns the decision at `height`.
     pub fn decided(&self, height: u64) -> Option<&DecidedBlock> {
-        self.chain.get(usize::try_from(height.checked_sub(1)?).ok()?)
+        let index = usize::try_from(height.checked_sub(1)?).ok()?;
+        self.chain.get(index)
     }
 
     /// Returns the round of the lock and the locked block's hash.
@@ -239,17 +250,36 @@ impl State {
         self.promise.valid.as_ref().map(|(round, _)| *round)
     }
 
+    /// Returns the proposals and votes of `round` for modification, creating the entry if
+    /// necessary.
+    pub(super) fn round_mut(&mut self, round: u64) -> &mut Round {
+        let valid_round = self.valid_round();
+        self.rounds.open(round, valid_round)
+    }
+
+    /// Stores a vote that this validator has cast, or has read from its disk.
+    pub(super) fn add_trusted_vote(&mut self, signer: u16, vote: Signed<Vote>) {
+        let is_block_known = true;
+        self.round_mut(vote.value().round).add(signer, vote, is_block_known);
+    }
+
+    /// Records that validator `node` has reached `height`.
+    pub(super) fn record_height(&mut self, node: u16, height: u64) {
+        let highest = self.heights.entry(node).or_default();
+        *highest = height.max(*highest);
+    }
+
     /// Returns this validator's address.
     pub fn address(&self) -> Address {
         Address::Node(self.me)
     }
 }
 
-/// Returns the highest round or height that at least `count` validators have reached. `by` maps
-/// each validator to its round or height. With a `count` of `f + 1`, the result has been reached by
-/// at least one honest validator.
-pub fn reached(by: &BTreeMap<u16, u64>, count: u16) -> Option<u64> {
-    let mut numbers: smallvec::SmallVec<[u64; 16]> = by.values().copied().collect();
-    numbers.sort_unstable_by(|a, b| b.cmp(a));
-    numbers.get(usize::from(count).checked_sub(1)?).copied()
+/// Returns the highest round or height that at least `count` validators have reached. `progress`
+/// maps each validator to its round or height. With a `count` of `f + 1`, the result has been
+/// reached by at least one honest validator.
+pub fn highest_reached(progress: &BTreeMap<u16, u64>, count: u16) -> Option<u64> {
+    let mut descending: smallvec::SmallVec<[u64; 16]> = progress.values().copied().collect();
+    descending.sort_unstable_by(|a, b| b.cmp(a));
+    descending.get(usize::from(count).checked_sub(1)?).copied()
 }

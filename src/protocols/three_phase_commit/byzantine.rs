@@ -1,6 +1,10 @@
 //! Byzantine behavior and bit flips for three-phase commit.
+//!
+//! `LieKind` is the configured kind of misbehaviour. A `StateReply` tells a backup coordinator
+//! whether a participant has only voted or is pre-committed, and whether it is recovering from a
+//! restart. The backup commits or aborts on that basis.
 
-use super::message::{Condition, Message};
+use super::message::{Condition, Message, NO, YES};
 use super::{Stable, State, ThreePhaseCommit};
 use crate::protocols::common::transaction_participant::{FALSE_VALUE, Phase, flip_value};
 use crate::sim::{ByzantineSigner, Flip, LieKind};
@@ -9,25 +13,27 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     Some(match (signer.lie_kind(), *msg) {
         // A Byzantine node of kind `Contrary` reports the opposite outcome, vote or phase.
-        (LieKind::Contrary, Message::Outcome(t, commit)) => Message::Outcome(t, !commit),
-        (LieKind::Contrary, Message::Vote(t, yes)) => Message::Vote(t, !yes),
-        (LieKind::Contrary, Message::StateReply(t, ballot, condition)) => {
+        (LieKind::Contrary, Message::Outcome(transaction, commit)) => {
+            Message::Outcome(transaction, !commit)
+        }
+        (LieKind::Contrary, Message::Vote(transaction, yes)) => Message::Vote(transaction, !yes),
+        (LieKind::Contrary, Message::StateReply(transaction, ballot, condition)) => {
             let condition = match condition {
                 Condition::Operational(phase) => Condition::Operational(opposite_phase(phase)),
                 Condition::Recovering(phase) => Condition::Recovering(opposite_phase(phase)),
             };
-            Message::StateReply(t, ballot, condition)
+            Message::StateReply(transaction, ballot, condition)
         }
         // A Byzantine coordinator asks participants to write a value that the client never sent.
-        (LieKind::Value, Message::Prepare(t, mut write)) => {
+        (LieKind::Value, Message::Prepare(transaction, mut write)) => {
             write.value += FALSE_VALUE;
-            Message::Prepare(t, write)
+            Message::Prepare(transaction, write)
         }
         // A Byzantine participant of kind `Denial` turns its NO vote into YES. It also reports its
         // state as "voted", even if it is pre-committed or recovering.
-        (LieKind::Denial, Message::Vote(t, false)) => Message::Vote(t, true),
-        (LieKind::Denial, Message::StateReply(t, ballot, _)) => {
-            Message::StateReply(t, ballot, Condition::Operational(Phase::Voted))
+        (LieKind::Denial, Message::Vote(transaction, NO)) => Message::Vote(transaction, YES),
+        (LieKind::Denial, Message::StateReply(transaction, ballot, _)) => {
+            Message::StateReply(transaction, ballot, Condition::Operational(Phase::Voted))
         }
         _ => return None,
     })
@@ -50,8 +56,8 @@ pub(super) fn flip_bit(what: &mut Flip<'_, ThreePhaseCommit>, bit: u64) -> bool 
             write.value = flip_value(write.value, bit);
             true
         }
-        Flip::Msg(Message::Vote(_, outcome) | Message::Outcome(_, outcome)) => {
-            *outcome = !*outcome;
+        Flip::Msg(Message::Vote(_, flag) | Message::Outcome(_, flag)) => {
+            *flag = !*flag;
             true
         }
         Flip::Msg(_) => false,

@@ -1,36 +1,54 @@
-//! The votes, pre-commits, decisions and locks of one transaction.
+//! Shows the votes, pre-commits, decisions and locks of one transaction.
+//!
+//! `Transactions` builds the diagram, as it does for two-phase commit. This file tells it where to
+//! find each node's state.
+//!
+//! A `Moment` is the state of the run at the time that is shown. In a node's `State`, `drives`
+//! holds the coordinator's undecided transactions, and `leads` those that a participant has taken
+//! over as backup coordinator.
 
-use super::{CoordinatorState, ThreePhaseCommit};
+use super::{CoordinatorState, State, ThreePhaseCommit};
 use crate::protocols::common::diagram::{Cell, Diagram, Moment, nodes_that};
 use crate::protocols::common::transaction_diagram::Transactions;
+use crate::sim::CallId;
 
 pub(super) fn diagram(moment: &Moment<'_>) -> Option<Diagram> {
     let states = moment.states::<ThreePhaseCommit>()?;
     let protocol = states.protocol();
     let coordinator = protocol.spec.coordinator.node()?;
-    let (state, needed) = (states.state(coordinator), usize::from(protocol.participant_count()));
-    let progress = |transaction| {
-        let (replies, label) = match state.drives.get(&transaction)? {
-            CoordinatorState::Voting(voters) => (voters, "yes votes"),
-            CoordinatorState::PreCommitting(informed) => (informed, "acks"),
-        };
-        Some(Cell::Votes { have: replies.len(), needed, label: label.to_owned() })
-    };
-    let remedy = |transaction| {
-        let leads = |node: &u16| states.state(*node).leads.contains_key(&transaction);
-        let backups: Vec<u16> = moment.correct().filter(leads).collect();
-        (!backups.is_empty()).then(|| nodes_that(&backups, ["takes over.", "take over."]))
-    };
+    let coordinator_state = states.state(coordinator);
     let transactions = Transactions {
         coordinator,
-        undecided: state.drives.keys().copied().collect(),
-        progress: &progress,
-        told: &state.told,
+        undecided: coordinator_state.drives.keys().copied().collect(),
+        progress: &|transaction| progress_cell(protocol, coordinator_state, transaction),
+        reported_outcomes: &coordinator_state.told,
         records: &|node| &states.state(node).records,
-        unsaid: &|node| &states.state(node).unsaid,
-        remedy: &remedy,
+        deferred_events: &|node| &states.state(node).unsaid,
+        describe_recovery: &|transaction| describe_takeover(moment, transaction),
         rule: "A pre-commit says that all voted yes, so participants can finish without the \
                coordinator.",
     };
     Some(transactions.diagram(moment))
+}
+
+/// Shows how many votes or pre-commit acks the coordinator has, if the transaction is undecided.
+fn progress_cell(
+    protocol: &ThreePhaseCommit,
+    coordinator: &State,
+    transaction: CallId,
+) -> Option<Cell> {
+    let (replies, label) = match coordinator.drives.get(&transaction)? {
+        CoordinatorState::Voting(voters) => (voters, "yes votes"),
+        CoordinatorState::PreCommitting(acked) => (acked, "acks"),
+    };
+    let needed = usize::from(protocol.participant_count());
+    Some(Cell::Votes { have: replies.len(), needed, label: label.to_owned() })
+}
+
+/// Names the participants that act as the transaction's backup coordinator, if any.
+fn describe_takeover(moment: &Moment<'_>, transaction: CallId) -> Option<String> {
+    let states = moment.states::<ThreePhaseCommit>()?;
+    let is_backup = |node: &u16| states.state(*node).leads.contains_key(&transaction);
+    let backups: Vec<u16> = moment.correct_nodes().filter(is_backup).collect();
+    (!backups.is_empty()).then(|| nodes_that(&backups, ["takes over.", "take over."]))
 }

@@ -1,9 +1,13 @@
-//! The facts that three-phase commit declares to the rest of the program.
+//! Describes three-phase commit to the UI and the analysis code, which work with any protocol.
+//!
+//! `FACTS` is a table of properties and callbacks. The callbacks interpret a `Record`, which is one
+//! event in the trace, or a `MessageSummary`, which is a message's kind and up to four of its
+//! fields. `trusted_timers` are the timeouts on which safety depends, and `turn` is the message
+//! field that holds the round number.
 
 use std::any::Any;
 
-use super::message::Condition;
-use super::message::Message;
+use super::message::{Condition, Message};
 use crate::protocols::common::topic::Topic;
 use crate::protocols::common::transaction_participant;
 use crate::protocols::facts::{Facts, Leadership, Notice, Sign, TimerPurpose};
@@ -45,18 +49,23 @@ pub(crate) static FACTS: Facts = Facts {
     ..Facts::NEUTRAL
 };
 
+/// Returns the fault that a node notices in a record, if any: a missing reply, an overdue decision,
+/// or an outcome that contradicts its own.
 fn notices(record: &Record) -> Option<Notice> {
-    let (of, sign) = match record.what {
-        EventKind::Noted(ProtocolEvent::Suspects(of)) => (Some(of), Sign::MissingReply),
+    let (blamed, sign) = match record.what {
+        EventKind::Noted(ProtocolEvent::Suspects(node)) => (Some(node), Sign::MissingReply),
         EventKind::Fired { timer: "acknowledgement timeout" } => (None, Sign::MissingReply),
         EventKind::Fired { timer: "decision timeout" } => (None, Sign::InDoubt),
         EventKind::Noted(ProtocolEvent::Other("outcomes differ", _)) => (None, Sign::SeesConflict),
         _ => return Notice::common(record),
     };
-    Notice::at(record, of, sign)
+    Notice::at(record, blamed, sign)
 }
 
+/// Says which transaction a message belongs to, and either which set of replies it counts towards
+/// (`tally`) or that it is sent only when something has gone wrong.
 fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
+    // Every summary starts with the transaction. Only `Prepare` continues with a key and a value.
     let [client, serial, key, value] = message.values;
     let mut facts = MessageFacts::default();
     match message.kind.name {
@@ -77,16 +86,15 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
     facts
 }
 
+/// Lists the value in a `Prepare`, or the phase in a participant's state report, so that the UI can
+/// name it.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
     match message.downcast_ref()? {
         Message::Prepare(_, write) => Some(Contents::about([Item::value(write.value)])),
         Message::StateReply(_, _, Condition::Operational(phase) | Condition::Recovering(phase)) => {
             let is_in_doubt = *phase == transaction_participant::Phase::Voted;
-            Some(Contents::details([Item::word(if is_in_doubt {
-                "in doubt"
-            } else {
-                "pre-commit"
-            })]))
+            let phase_name = if is_in_doubt { "in doubt" } else { "pre-commit" };
+            Some(Contents::details([Item::word(phase_name)]))
         }
         _ => None,
     }

@@ -1,4 +1,9 @@
 //! Three-phase commit messages, in protocol order.
+//!
+//! Without faults, a transaction takes three round trips: `Prepare` and `Vote`, `PreCommit` and
+//! `PreAck`, then `Outcome` and `Ack`. A participant is *in doubt* from its YES vote until it
+//! learns the outcome. If it waits too long, it takes over as *backup coordinator*. The remaining
+//! messages serve such a takeover, and recovery after a restart.
 
 use crate::protocols::common::transaction_participant::{Phase, Write};
 use crate::protocols::message_facts::Label;
@@ -7,6 +12,17 @@ use crate::sim::{CallId, MessageClass, MessageKind, MessageSummary};
 /// Round number of a transaction. Round 0 belongs to the coordinator, later rounds to backup
 /// coordinators. A participant that has joined a round rejects earlier ones.
 pub type Ballot = u32;
+
+/// The round in which the original coordinator leads a transaction.
+pub(super) const COORDINATOR_ROUND: Ballot = 0;
+
+// The values of the flag in `Message::Vote`.
+pub(super) const YES: bool = true;
+pub(super) const NO: bool = false;
+
+// The values of the flag in `Message::Outcome`.
+pub(super) const COMMITTED: bool = true;
+pub(super) const ABORTED: bool = false;
 
 /// A participant's transaction state, as reported to a backup coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -48,47 +64,73 @@ pub enum Message {
 impl Message {
     /// Returns the message kind and the field values to display.
     pub fn detail(&self) -> MessageSummary {
-        let of = |t: CallId| {
-            let client = t.key() >> 32;
-            (client, u64::from(t.serial), u64::from(t.attempt))
-        };
-        let plain = |kind: &'static MessageKind, t: CallId| {
-            let (client, call, attempt) = of(t);
-            MessageSummary::new(kind, [client, call, attempt, 0])
-        };
-        let turn = |kind: &'static MessageKind, t: CallId, ballot: Ballot, last: u64| {
-            let (client, call, _) = of(t);
-            MessageSummary::new(kind, [client, call, u64::from(ballot), last])
-        };
         match *self {
-            Message::Prepare(t, write) => {
-                let (client, call, _) = of(t);
-                MessageSummary::new(&PREPARE, [client, call, write.key, write.value])
+            Message::Prepare(transaction, write) => {
+                summary(&PREPARE, transaction, [write.key, write.value])
             }
-            Message::Vote(t, true) => plain(&VOTE_YES, t),
-            Message::Vote(t, false) => plain(&VOTE_NO, t),
-            Message::PreCommit(t, ballot) => turn(&PRE_COMMIT, t, ballot, 0),
-            Message::PreAck(t, ballot) => turn(&PRE_ACK, t, ballot, 0),
-            Message::Outcome(t, true) => plain(&COMMIT, t),
-            Message::Outcome(t, false) => plain(&ABORT, t),
-            Message::Ack(t) => plain(&ACK, t),
-            Message::StateRequest(t, ballot) => turn(&STATE_REQUEST, t, ballot, 0),
-            Message::StateReply(t, ballot, condition) => match condition {
-                Condition::Operational(phase) => turn(&STATE_REPLY, t, ballot, phase_number(phase)),
-                Condition::Recovering(phase) => {
-                    turn(&STATE_RECOVERING, t, ballot, phase_number(phase))
-                }
-            },
-            Message::DecisionRequest(t) => plain(&DECISION_REQUEST, t),
-            Message::StillInDoubt(t, phase) => turn(&STILL_IN_DOUBT, t, 0, phase_number(phase)),
+            Message::Vote(transaction, YES) => attempt_summary(&VOTE_YES, transaction),
+            Message::Vote(transaction, NO) => attempt_summary(&VOTE_NO, transaction),
+            Message::PreCommit(transaction, ballot) => {
+                round_summary(&PRE_COMMIT, transaction, ballot)
+            }
+            Message::PreAck(transaction, ballot) => round_summary(&PRE_ACK, transaction, ballot),
+            Message::Outcome(transaction, COMMITTED) => attempt_summary(&COMMIT, transaction),
+            Message::Outcome(transaction, ABORTED) => attempt_summary(&ABORT, transaction),
+            Message::Ack(transaction) => attempt_summary(&ACK, transaction),
+            Message::StateRequest(transaction, ballot) => {
+                round_summary(&STATE_REQUEST, transaction, ballot)
+            }
+            Message::StateReply(transaction, ballot, Condition::Operational(phase)) => {
+                state_summary(&STATE_REPLY, transaction, ballot, phase)
+            }
+            Message::StateReply(transaction, ballot, Condition::Recovering(phase)) => {
+                state_summary(&STATE_RECOVERING, transaction, ballot, phase)
+            }
+            Message::DecisionRequest(transaction) => {
+                attempt_summary(&DECISION_REQUEST, transaction)
+            }
+            Message::StillInDoubt(transaction, phase) => {
+                state_summary(&STILL_IN_DOUBT, transaction, COORDINATOR_ROUND, phase)
+            }
         }
     }
 }
 
-const fn phase_number(phase: Phase) -> u64 {
-    matches!(phase, Phase::PreCommitted) as u64
+/// Builds a summary from the client and serial number of a transaction, and two more fields.
+fn summary(
+    kind: &'static MessageKind,
+    transaction: CallId,
+    [third, fourth]: [u64; 2],
+) -> MessageSummary {
+    // `key` packs the client into the high 32 bits.
+    let client = transaction.key() >> 32;
+    MessageSummary::new(kind, [client, u64::from(transaction.serial), third, fourth])
 }
 
+fn attempt_summary(kind: &'static MessageKind, transaction: CallId) -> MessageSummary {
+    summary(kind, transaction, [u64::from(transaction.attempt), 0])
+}
+
+fn round_summary(
+    kind: &'static MessageKind,
+    transaction: CallId,
+    ballot: Ballot,
+) -> MessageSummary {
+    summary(kind, transaction, [u64::from(ballot), 0])
+}
+
+fn state_summary(
+    kind: &'static MessageKind,
+    transaction: CallId,
+    ballot: Ballot,
+    phase: Phase,
+) -> MessageSummary {
+    let is_pre_committed = phase == Phase::PreCommitted;
+    summary(kind, transaction, [u64::from(ballot), u64::from(is_pre_committed)])
+}
+
+// The names of the numbers in each summary. `call` is the request's serial number, and `turn` is
+// the round number (`Ballot`).
 const TRANSACTION_FIELDS: &[&str] = &["client", "call", "attempt"];
 const ROUND_FIELDS: &[&str] = &["client", "call", "turn"];
 const STATE_FIELDS: &[&str] = &["client", "call", "turn", "pre_committed"];

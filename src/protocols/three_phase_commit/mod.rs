@@ -14,6 +14,7 @@
 //! | `coordinator.rs` | collecting votes, pre-committing and deciding |
 //! | `participant.rs` | voting and applying the outcome |
 //! | `termination.rs` | the termination protocol and crash recovery |
+//! | `diagram.rs` | the table of one transaction |
 //! | `status_report.rs` | status reports |
 //! | `byzantine.rs` | Byzantine behavior and bit flips |
 //!
@@ -66,6 +67,7 @@ mod termination;
 use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::{OrdMap, OrdSet};
+use message::COORDINATOR_ROUND;
 pub use message::{
     ABORT, ACK, Ballot, COMMIT, Condition, DECISION_REQUEST, Message, PRE_ACK, PRE_COMMIT, PREPARE,
     STATE_RECOVERING, STATE_REPLY, STATE_REQUEST, STILL_IN_DOUBT, VOTE_NO, VOTE_YES,
@@ -73,7 +75,9 @@ pub use message::{
 use serde::{Deserialize, Serialize};
 
 use super::common::defer_until_durable::DeferredEvents;
-use super::common::transaction_participant::{Change, Locks, Outcomes, Phase, Records};
+use super::common::transaction_participant::{
+    Change, KnownOutcome, Locks, Outcomes, Phase, Records,
+};
 use super::two_phase_commit::require_cluster_node;
 use super::{Entry, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]
@@ -329,36 +333,61 @@ impl ThreePhaseCommit {
 }
 
 impl Step<'_> {
+    /// Dispatches a message by its kind and this node's role. A message that does not fit the role
+    /// is ignored.
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.config.nodes) else { return };
-        let coordinates = self.config.is_coordinator(self.state.me);
-        if coordinates && self.state.suspected.remove(&from) {
+        let is_coordinator = self.config.is_coordinator(self.state.me);
+        // Any message from a suspected participant shows that it is alive.
+        if is_coordinator && self.state.suspected.remove(&from) {
             self.out.note(ProtocolEvent::Trusts(from));
         }
+
         match msg {
-            Message::Prepare(t, write) if !coordinates && self.config.is_coordinator(node) => {
-                self.on_prepare(t, write);
+            Message::Prepare(transaction, write)
+                if !is_coordinator && self.config.is_coordinator(node) =>
+            {
+                self.on_prepare(transaction, write);
             }
-            Message::Vote(t, yes) if coordinates => self.on_vote(node, t, yes),
-            Message::PreCommit(t, ballot) if !coordinates => self.on_pre_commit(node, t, ballot),
-            Message::PreAck(t, 0) if coordinates => self.on_pre_ack(node, t),
-            Message::PreAck(t, ballot) => self.on_termination_pre_ack(node, t, ballot),
-            Message::Outcome(t, commit) if coordinates => self.record_outcome(t, commit),
-            Message::Outcome(t, commit) => self.on_outcome(node, t, commit),
-            Message::Ack(t) if coordinates => self.on_ack(node, t),
-            Message::StateRequest(t, _) if coordinates => self.on_takeover(node, t),
-            Message::StateRequest(t, ballot) => self.on_state_request(node, t, ballot),
-            Message::StateReply(t, ballot, condition) => {
-                self.on_state_reply(node, t, ballot, condition);
+            Message::Vote(transaction, yes) if is_coordinator => {
+                self.on_vote(node, transaction, yes);
             }
-            Message::DecisionRequest(t) => self.on_decision_request(node, t),
-            Message::StillInDoubt(t, phase) => self.on_still_in_doubt(node, t, phase),
+            Message::PreCommit(transaction, ballot) if !is_coordinator => {
+                self.on_pre_commit(node, transaction, ballot);
+            }
+            Message::PreAck(transaction, COORDINATOR_ROUND) if is_coordinator => {
+                self.on_pre_ack(node, transaction);
+            }
+            // Acks of later rounds are for a backup coordinator.
+            Message::PreAck(transaction, ballot) => {
+                self.on_termination_pre_ack(node, transaction, ballot);
+            }
+            Message::Outcome(transaction, commit) if is_coordinator => {
+                self.record_outcome(transaction, commit);
+            }
+            Message::Outcome(transaction, commit) => self.on_outcome(node, transaction, commit),
+            Message::Ack(transaction) if is_coordinator => self.on_ack(node, transaction),
+            Message::StateRequest(transaction, _) if is_coordinator => {
+                self.on_takeover(node, transaction);
+            }
+            Message::StateRequest(transaction, ballot) => {
+                self.on_state_request(node, transaction, ballot);
+            }
+            Message::StateReply(transaction, ballot, condition) => {
+                self.on_state_reply(node, transaction, ballot, condition);
+            }
+            Message::DecisionRequest(transaction) => self.on_decision_request(node, transaction),
+            Message::StillInDoubt(transaction, phase) => {
+                self.on_still_in_doubt(node, transaction, phase);
+            }
             Message::Ack(_) | Message::Vote(..) | Message::Prepare(..) | Message::PreCommit(..) => {
                 self.out.ignore(Reason::Invalid);
             }
         }
     }
 
+    /// Handles a client request. The coordinator takes writes, and participants serve reads, which
+    /// wait while their key is locked. Each role redirects the other kind of request.
     fn on_request(&mut self, call: CallId, op: Op) {
         if self.config.is_coordinator(self.state.me) {
             return self.on_client_request(call, op);
@@ -376,6 +405,34 @@ impl Step<'_> {
     fn send(&mut self, to: u16, msg: Message) {
         self.out.send(Address::Node(to), msg);
     }
+
+    fn send_to_others(&mut self, msg: Message) {
+        let me = self.state.me;
+        for node in (1..=self.config.nodes).filter(|node| *node != me) {
+            self.send(node, msg);
+        }
+    }
+
+    /// Reports a vote or an outcome to the trace once the disk write `write_id` is durable.
+    fn report_when_durable(&mut self, write_id: WriteId, event: ProtocolEvent) {
+        self.state.unsaid.once(write_id, event);
+    }
+
+    /// Reports a received outcome to the trace if it contradicts the one that this node recorded.
+    fn report_if_conflicting(&mut self, transaction: CallId, commit: bool) {
+        let opposite = if commit { KnownOutcome::Aborted } else { KnownOutcome::Committed };
+        if self.state.records.outcomes.of(transaction) == opposite {
+            self.out.note(ProtocolEvent::Other(
+                "outcomes differ",
+                [transaction.key(), u64::from(commit)],
+            ));
+        }
+    }
+}
+
+/// Returns the ID that all attempts of a client's request share. Each attempt is a transaction.
+const fn request_id(attempt: CallId) -> CallId {
+    CallId { attempt: 0, ..attempt }
 }
 
 impl Protocol for ThreePhaseCommit {
@@ -388,10 +445,12 @@ impl Protocol for ThreePhaseCommit {
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Self>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let Stable { records, begun, told } = disk.cloned().unwrap_or_default();
+        // After a restart, this node must ask for the outcome of each transaction that it had voted
+        // for or, as coordinator, had begun.
         let in_doubt = records.prepared.keys().chain(&begun).copied();
         let mut state = State {
             me,
-            recovering: in_doubt.map(|t| (t, BTreeMap::new())).collect(),
+            recovering: in_doubt.map(|transaction| (transaction, BTreeMap::new())).collect(),
             locks: Locks::of(&records),
             records,
             obeyed: OrdMap::new(),
@@ -402,13 +461,15 @@ impl Protocol for ThreePhaseCommit {
             suspected: BTreeSet::new(),
             unsaid: DeferredEvents::default(),
         };
-        let coordinates = self.is_coordinator(me);
-        let role = if coordinates { Role::Coordinator } else { Role::Participant };
+
+        let role = if self.is_coordinator(me) { Role::Coordinator } else { Role::Participant };
         out.note(ProtocolEvent::Role { role, epoch: 0 });
         Step { config: self, state: &mut state, out }.recover();
         state
     }
 
+    /// Emits, after a restart, the outcome events that the crashed node was still holding back
+    /// although their disk writes survived.
     fn report_kept_writes(&self, crashed: &State, up_to: WriteId, out: &mut Outbox<Self>) {
         crashed.unsaid.note_outcomes(up_to, out);
     }
@@ -417,12 +478,13 @@ impl Protocol for ThreePhaseCommit {
         let mut step = Step { config: self, state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
-            Event::Timeout(Timer::Votes(t)) => step.on_vote_timeout(t),
-            Event::Timeout(Timer::PreAcks(t)) => step.on_pre_ack_timeout(t),
-            Event::Timeout(Timer::Acks(t)) => step.send_outcome(t),
-            Event::Timeout(Timer::Decision(t)) => step.on_decision_timeout(t),
-            Event::Timeout(Timer::States(t)) => step.decide_as_backup(t),
+            Event::Timeout(Timer::Votes(transaction)) => step.on_vote_timeout(transaction),
+            Event::Timeout(Timer::PreAcks(transaction)) => step.on_pre_ack_timeout(transaction),
+            Event::Timeout(Timer::Acks(transaction)) => step.send_outcome(transaction),
+            Event::Timeout(Timer::Decision(transaction)) => step.on_decision_timeout(transaction),
+            Event::Timeout(Timer::States(transaction)) => step.decide_as_backup(transaction),
             Event::Request { call, op } => step.on_request(call, op),
+            // Emit the trace events that were waiting for this disk write.
             Event::Saved(write_id) => step.state.unsaid.say(write_id, step.out),
         }
     }
@@ -432,31 +494,33 @@ impl Protocol for ThreePhaseCommit {
             Delta::Records(change) => {
                 stable.records.take(&change);
             }
-            Delta::Begin(t) => {
-                stable.begun.insert(t);
+            Delta::Begin(transaction) => {
+                stable.begun.insert(transaction);
             }
-            Delta::Decide(t, commit) => {
-                stable.begun.remove(&t);
-                stable.records.outcomes.remember(t, commit);
-                stable.told.remember(CallId { attempt: 0, ..t }, commit);
+            Delta::Decide(transaction, commit) => {
+                stable.begun.remove(&transaction);
+                stable.records.outcomes.remember(transaction, commit);
+                stable.told.remember(request_id(transaction), commit);
             }
         }
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
         let mut undecided = state.drives.keys().chain(state.recovering.keys());
-        if undecided.any(|t| state.records.outcomes.contains(*t)) {
+        if undecided.any(|transaction| state.records.outcomes.contains(*transaction)) {
             return Some("a decided transaction does not begin again");
         }
         let participants = usize::from(self.participant_count());
         if state.telling.values().any(|acked| acked.len() >= participants) {
             return Some("the coordinator waits only for acks that are missing");
         }
-        for (t, lead) in &state.leads {
-            if !state.records.prepared.contains_key(t) || state.recovering.contains_key(t) {
+        for (transaction, backup) in &state.leads {
+            if !state.records.prepared.contains_key(transaction)
+                || state.recovering.contains_key(transaction)
+            {
                 return Some("a backup coordinator is in doubt, and has not restarted");
             }
-            if state.obeyed.get(t) != Some(&lead.ballot) {
+            if state.obeyed.get(transaction) != Some(&backup.ballot) {
                 return Some("a backup coordinator leads the latest round that it has joined");
             }
         }

@@ -1,80 +1,112 @@
 //! Builds a node's status summary and its detailed report, for display in the UI.
+//!
+//! In the coordinator's `State`, `drives` holds the undecided transactions, `telling` the decided
+//! ones that await acks, and `told` the outcomes reported to clients. In a participant's, `leads`
+//! holds the transactions that it has taken over as backup coordinator. On either, `recovering`
+//! holds those whose outcome it must learn from other nodes.
 
-use super::{CoordinatorState, State, ThreePhaseCommit};
-use crate::protocols::common::transaction_participant::{Records, name};
+use super::{BackupCoordinator, CoordinatorState, State, ThreePhaseCommit};
+use crate::protocols::common::transaction_participant::name;
 use crate::sim::{NodeStatus, Report, Role};
 
 /// Maximum number of transactions that a node's report lists individually.
 const TRANSACTIONS_LISTED_MAX: usize = 8;
 
 impl ThreePhaseCommit {
-    pub(super) fn status_summary(&self, s: &State) -> NodeStatus {
-        let open = s.drives.len() + s.recovering.len();
-        if self.is_coordinator(s.me) {
-            let (told, _) = s.told.counts();
-            let (role, leader) = (Role::Coordinator, Some(self.spec.coordinator));
-            let length = told + open as u64;
-            return NodeStatus { role, leader, length, decided: told, ..NodeStatus::default() };
+    /// Fills in the status that all protocols share. For the coordinator, `length` counts all
+    /// transactions, and `decided` the finished ones.
+    pub(super) fn status_summary(&self, state: &State) -> NodeStatus {
+        if !self.is_coordinator(state.me) {
+            return state.records.in_brief(self.spec.coordinator);
         }
-        s.records.in_brief(self.spec.coordinator)
+        let (finished, _committed) = state.told.counts();
+        let undecided = state.drives.len() + state.recovering.len();
+        NodeStatus {
+            role: Role::Coordinator,
+            leader: Some(self.spec.coordinator),
+            length: finished + undecided as u64,
+            decided: finished,
+            ..NodeStatus::default()
+        }
     }
 
-    pub(super) fn full_report(&self, s: &State, rows: usize) -> Report {
-        let status = self.status_summary(s);
-        if self.is_coordinator(s.me) {
-            return Report { glance: status, rows: self.coordinator_rows(s), ..Report::default() };
-        }
-        let mut lines = s.records.rows(&s.locks);
-        lines.extend(s.leads.iter().take(TRANSACTIONS_LISTED_MAX).map(|(t, lead)| {
-            let what = match &lead.spread {
-                None => format!(
-                    "{} of {} states collected",
-                    lead.states.len(),
-                    self.participant_count() - 1
-                ),
-                Some(awaited) => format!("{} still to pre-commit", awaited.len()),
+    pub(super) fn full_report(&self, state: &State, log_rows: usize) -> Report {
+        let status = self.status_summary(state);
+        if self.is_coordinator(state.me) {
+            return Report {
+                glance: status,
+                rows: self.coordinator_rows(state),
+                ..Report::default()
             };
-            ("coordinating", format!("{} in round {}: {what}", name(*t), lead.ballot))
-        }));
-        lines.extend(recovering_rows(s));
+        }
+
+        let mut rows = state.records.rows(&state.locks);
+        for (transaction, backup) in state.leads.iter().take(TRANSACTIONS_LISTED_MAX) {
+            let progress = self.describe_termination(backup);
+            rows.push((
+                "coordinating",
+                format!("{} in round {}: {progress}", name(*transaction), backup.ballot),
+            ));
+        }
+        rows.extend(recovering_rows(state));
         Report {
             glance: status,
-            rows: lines,
-            log: s.records.log_rows(rows),
-            store: stored_values(&s.records),
+            rows,
+            log: state.records.log_rows(log_rows),
+            store: state.records.store.values().collect(),
         }
     }
 
-    fn coordinator_rows(&self, s: &State) -> Vec<(&'static str, String)> {
-        let waits = match (s.drives.len(), s.telling.len()) {
-            (0, 0) => "requests".to_owned(),
-            (0, _) => format!("acks; resends every {}", self.spec.reply_timeout),
-            _ => format!(
-                "votes (timeout {}), replies (timeout {})",
-                self.spec.vote_timeout, self.spec.reply_timeout
-            ),
-        };
-        let mut lines = vec![("waiting for", waits), ("undecided", s.drives.len().to_string())];
-        lines.extend(s.drives.iter().take(TRANSACTIONS_LISTED_MAX).map(|(t, drive)| {
-            let (what, heard) = match drive {
-                CoordinatorState::Voting(voters) => ("voted yes", voters.len()),
-                CoordinatorState::PreCommitting(known) => ("pre-committed", known.len()),
+    /// Says how far a backup coordinator is. It first collects the other participants' states, and
+    /// may then wait for some of them to pre-commit (`spread`).
+    fn describe_termination(&self, backup: &BackupCoordinator) -> String {
+        if let Some(awaited) = &backup.spread {
+            return format!("{} still to pre-commit", awaited.len());
+        }
+        format!("{} of {} states collected", backup.states.len(), self.participant_count() - 1)
+    }
+
+    fn coordinator_rows(&self, state: &State) -> Vec<(&'static str, String)> {
+        let undecided = &state.drives;
+        let mut rows = vec![
+            ("waiting for", self.describe_wait(state)),
+            ("undecided", undecided.len().to_string()),
+        ];
+        for (transaction, phase) in undecided.iter().take(TRANSACTIONS_LISTED_MAX) {
+            let (count, verb) = match phase {
+                CoordinatorState::Voting(voters) => (voters.len(), "voted yes"),
+                CoordinatorState::PreCommitting(acked) => (acked.len(), "pre-committed"),
             };
-            (
+            let total = self.participant_count();
+            rows.push((
                 "coordinating",
-                format!("{}: {heard} of {} {what}", name(*t), self.participant_count()),
+                format!("{}: {count} of {total} {verb}", name(*transaction)),
+            ));
+        }
+        rows.extend(recovering_rows(state));
+        rows.push(("outcomes", state.told.in_words()));
+        rows
+    }
+
+    fn describe_wait(&self, state: &State) -> String {
+        let spec = &self.spec;
+        if !state.drives.is_empty() {
+            format!(
+                "votes (timeout {}), replies (timeout {})",
+                spec.vote_timeout, spec.reply_timeout
             )
-        }));
-        lines.extend(recovering_rows(s));
-        lines.push(("outcomes", s.told.in_words()));
-        lines
+        } else if !state.telling.is_empty() {
+            format!("acks; resends every {}", spec.reply_timeout)
+        } else {
+            "requests".to_owned()
+        }
     }
 }
 
-fn recovering_rows(s: &State) -> impl Iterator<Item = (&'static str, String)> + '_ {
-    s.recovering.keys().take(TRANSACTIONS_LISTED_MAX).map(|t| ("recovering", name(*t)))
-}
-
-fn stored_values(records: &Records) -> Vec<(u64, u64)> {
-    records.store.values().collect()
+fn recovering_rows(state: &State) -> impl Iterator<Item = (&'static str, String)> + '_ {
+    state
+        .recovering
+        .keys()
+        .take(TRANSACTIONS_LISTED_MAX)
+        .map(|transaction| ("recovering", name(*transaction)))
 }

@@ -3,24 +3,28 @@
 use super::message::Message;
 use super::{Stable, State, TwoPhaseCommit};
 use crate::protocols::common::transaction_participant::{FALSE_VALUE, flip_value};
-use crate::sim::{ByzantineSigner, Flip, LieKind};
+use crate::sim::{Flip, LieKind};
 
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
-pub(super) fn forge(msg: &Message, signer: &ByzantineSigner, coordinates: bool) -> Option<Message> {
-    Some(match (signer.lie_kind(), *msg) {
+pub(super) fn forge(msg: &Message, lie_kind: LieKind, is_coordinator: bool) -> Option<Message> {
+    Some(match (lie_kind, *msg) {
         // A Byzantine node of kind `Contrary` reports the opposite outcome or vote.
-        (LieKind::Contrary, Message::Outcome(t, commit)) => Message::Outcome(t, !commit),
-        (LieKind::Contrary, Message::Vote(t, yes)) => Message::Vote(t, !yes),
+        (LieKind::Contrary, Message::Outcome(transaction, commit)) => {
+            Message::Outcome(transaction, !commit)
+        }
+        (LieKind::Contrary, Message::Vote(transaction, yes)) => Message::Vote(transaction, !yes),
         // A Byzantine coordinator asks participants to write a value that the client never sent.
-        (LieKind::Value, Message::Prepare(t, mut write)) => {
+        (LieKind::Value, Message::Prepare(transaction, mut write)) => {
             write.value += FALSE_VALUE;
-            Message::Prepare(t, write)
+            Message::Prepare(transaction, write)
         }
         // A Byzantine participant of kind `Denial` turns its NO vote into YES. When a peer asks for
         // the outcome, it answers "aborted", even if it is in doubt or has committed.
-        (LieKind::Denial, Message::Vote(t, false)) => Message::Vote(t, true),
-        (LieKind::Denial, Message::Uncertain(t)) => Message::Outcome(t, false),
-        (LieKind::Denial, Message::Outcome(t, true)) if !coordinates => Message::Outcome(t, false),
+        (LieKind::Denial, Message::Vote(transaction, false)) => Message::vote_yes(transaction),
+        (LieKind::Denial, Message::Uncertain(transaction)) => Message::abort(transaction),
+        (LieKind::Denial, Message::Outcome(transaction, true)) if !is_coordinator => {
+            Message::abort(transaction)
+        }
         _ => return None,
     })
 }

@@ -1,4 +1,9 @@
 //! The facts that two-phase commit declares to the rest of the program.
+//!
+//! The UI and the analysis of a run work for every protocol. They learn about this one from
+//! `FACTS`, a table of constants and callbacks whose fields are documented on `Facts`. The
+//! callbacks read a `Record`, which is one event in the trace, or a `MessageSummary`, which is a
+//! message's kind and up to four of its fields.
 
 use std::any::Any;
 
@@ -38,25 +43,34 @@ pub(crate) fn quorum(nodes: u16) -> Quorum {
     Quorum { to_read: 1, ..Quorum::of_all(nodes, nodes.into()) }
 }
 
+/// Reports whether the coordinator's disk holds a commit that not every participant has
+/// acknowledged. Reports nothing for a participant.
 fn storage(moment: &Moment<'_>, node: u16) -> Option<Storage> {
     let states = moment.states::<super::TwoPhaseCommit>()?;
-    let has_commit = states.stable(node).is_some_and(|it| !it.committed.is_empty());
-    (states.protocol().spec.coordinator == Address::Node(node))
-        .then(|| Storage { has_commit: Some(has_commit), ..Storage::default() })
+    if states.protocol().spec.coordinator != Address::Node(node) {
+        return None;
+    }
+    let has_commit = states.stable(node).is_some_and(|disk| !disk.committed.is_empty());
+    Some(Storage { has_commit: Some(has_commit), ..Storage::default() })
 }
 
+/// Recognises a node that notices a fault. The coordinator misses a vote (it then suspects the
+/// voter) or an ack. A participant misses the decision, or receives one that contradicts its own.
 fn notices(record: &Record) -> Option<Notice> {
-    let (of, sign) = match record.what {
-        EventKind::Noted(ProtocolEvent::Suspects(of)) => (Some(of), Sign::MissingReply),
+    let (blamed, sign) = match record.what {
+        EventKind::Noted(ProtocolEvent::Suspects(node)) => (Some(node), Sign::MissingReply),
         EventKind::Fired { timer: "acknowledgement timeout" } => (None, Sign::MissingReply),
         EventKind::Fired { timer: "decision timeout" } => (None, Sign::InDoubt),
         EventKind::Noted(ProtocolEvent::Other("outcomes differ", _)) => (None, Sign::SeesConflict),
         _ => return Notice::common(record),
     };
-    Notice::at(record, of, sign)
+    Notice::at(record, blamed, sign)
 }
 
+/// Says what part a message plays. `Prepare` and `Commit` each request a reply from every
+/// participant, which the UI counts. A caption appears on the last reply.
 fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts {
+    // Every message starts with its transaction. Only in `Prepare` do a key and a value follow.
     let [client, serial, key, value] = message.values;
     let mut facts = MessageFacts::default();
     match message.kind.name {
@@ -74,6 +88,7 @@ fn message(message: &MessageSummary, _: Option<&MessageSummary>) -> MessageFacts
     facts
 }
 
+/// Returns the value that a `Prepare` asks to write, so that the UI can name it.
 fn contents(message: &dyn Any) -> Option<Contents<'_>> {
     let Message::Prepare(_, write) = message.downcast_ref()? else { return None };
     Some(Contents::about([Item::value(write.value)]))

@@ -1,4 +1,7 @@
 //! Two-phase commit messages, in protocol order.
+//!
+//! Nodes exchange [`Message`]s. The trace keeps only a summary of each: a `MessageKind`, which
+//! gives its name, its symbol on screen and the names of its fields, and up to four numbers.
 
 use crate::protocols::common::transaction_participant::Write;
 use crate::protocols::message_facts::Label;
@@ -22,28 +25,44 @@ pub enum Message {
 }
 
 impl Message {
+    pub(super) const fn vote_yes(transaction: CallId) -> Message {
+        Message::Vote(transaction, true)
+    }
+
+    pub(super) const fn vote_no(transaction: CallId) -> Message {
+        Message::Vote(transaction, false)
+    }
+
+    pub(super) const fn commit(transaction: CallId) -> Message {
+        Message::Outcome(transaction, true)
+    }
+
+    pub(super) const fn abort(transaction: CallId) -> Message {
+        Message::Outcome(transaction, false)
+    }
+
     /// Returns the message kind and the field values to display.
     pub fn detail(&self) -> MessageSummary {
-        match *self {
-            Message::Prepare(t, write) => {
-                let [client, call, ..] = transaction_fields(t);
-                MessageSummary::new(&PREPARE, [client, call, write.key, write.value])
+        let (kind, transaction) = match *self {
+            Message::Prepare(transaction, write) => {
+                let [client, serial, ..] = transaction_fields(transaction);
+                return MessageSummary::new(&PREPARE, [client, serial, write.key, write.value]);
             }
-            Message::Vote(t, true) => MessageSummary::new(&VOTE_YES, transaction_fields(t)),
-            Message::Vote(t, false) => MessageSummary::new(&VOTE_NO, transaction_fields(t)),
-            Message::Outcome(t, true) => MessageSummary::new(&COMMIT, transaction_fields(t)),
-            Message::Outcome(t, false) => MessageSummary::new(&ABORT, transaction_fields(t)),
-            Message::Ack(t) => MessageSummary::new(&ACK, transaction_fields(t)),
-            Message::DecisionRequest(t) => {
-                MessageSummary::new(&DECISION_REQUEST, transaction_fields(t))
-            }
-            Message::Uncertain(t) => MessageSummary::new(&UNCERTAIN, transaction_fields(t)),
-        }
+            Message::Vote(transaction, true) => (&VOTE_YES, transaction),
+            Message::Vote(transaction, false) => (&VOTE_NO, transaction),
+            Message::Outcome(transaction, true) => (&COMMIT, transaction),
+            Message::Outcome(transaction, false) => (&ABORT, transaction),
+            Message::Ack(transaction) => (&ACK, transaction),
+            Message::DecisionRequest(transaction) => (&DECISION_REQUEST, transaction),
+            Message::Uncertain(transaction) => (&UNCERTAIN, transaction),
+        };
+        MessageSummary::new(kind, transaction_fields(transaction))
     }
 }
 
 /// Returns the fields that identify a transaction: client, request serial and attempt.
 const fn transaction_fields(transaction: CallId) -> [u64; 4] {
+    // `CallId::key` has the client's number in its upper 32 bits.
     let client = transaction.key() >> 32;
     [client, transaction.serial as u64, transaction.attempt as u64, 0]
 }

@@ -84,7 +84,6 @@ pub use message::{
 use serde::{Deserialize, Serialize};
 
 use super::common::defer_until_durable::DeferredEvents;
-use super::common::transaction_participant as atomic;
 use super::common::transaction_participant::{Change, Locks, Outcomes, Records, Write};
 use super::{Entry, InvalidSetting, ProtocolSpec};
 use crate::sim::{
@@ -96,7 +95,7 @@ use crate::sim::{
 /// Settings for two-phase commit.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch that a reader turns by name")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch that users set by name")]
 pub struct TwoPhaseCommitSpec {
     /// The coordinator. All other nodes are participants.
     pub coordinator: Address,
@@ -342,26 +341,43 @@ impl TwoPhaseCommit {
     }
 }
 
+/// Returns the ID that all attempts of a client request share. Each attempt is its own transaction.
+const fn request_id(transaction: CallId) -> CallId {
+    CallId { attempt: 0, ..transaction }
+}
+
 impl Step<'_> {
+    /// Dispatches a message to its handler. A message that does not fit the receiver's role is
+    /// ignored, as is a `Prepare` that does not come from the coordinator.
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.config.nodes) else { return };
-        let coordinates = self.config.is_coordinator(self.state.me);
+        let is_coordinator = self.config.is_coordinator(self.state.me);
         match msg {
-            Message::Prepare(t, write) if !coordinates && self.config.is_coordinator(node) => {
-                self.on_prepare(t, write);
+            Message::Prepare(transaction, write)
+                if !is_coordinator && self.config.is_coordinator(node) =>
+            {
+                self.on_prepare(transaction, write);
             }
-            Message::Vote(t, yes) if coordinates => self.on_vote(node, t, yes),
-            Message::Outcome(t, commit) if !coordinates => self.on_outcome(t, commit, node),
-            Message::Ack(t) if coordinates => self.on_ack(node, t),
-            Message::DecisionRequest(t) if coordinates => self.on_decision_request(node, t),
-            Message::DecisionRequest(t) if self.config.spec.cooperative => {
-                self.on_peer_decision_request(node, t);
+            Message::Vote(transaction, yes) if is_coordinator => {
+                self.on_vote(node, transaction, yes);
+            }
+            Message::Outcome(transaction, commit) if !is_coordinator => {
+                self.on_outcome(transaction, commit, node);
+            }
+            Message::Ack(transaction) if is_coordinator => self.on_ack(node, transaction),
+            Message::DecisionRequest(transaction) if is_coordinator => {
+                self.on_decision_request(node, transaction);
+            }
+            Message::DecisionRequest(transaction) if self.config.spec.cooperative => {
+                self.on_peer_decision_request(node, transaction);
             }
             Message::Uncertain(_) => self.out.react(Reaction::NotesDoubt),
             _ => self.out.ignore(Reason::Invalid),
         }
     }
 
+    /// Handles a client request at any node. A participant serves reads, and redirects writes to
+    /// the coordinator.
     fn on_request(&mut self, call: CallId, op: Op) {
         if self.config.is_coordinator(self.state.me) {
             return self.on_client_request(call, op);
@@ -378,6 +394,17 @@ impl Step<'_> {
 
     fn send(&mut self, to: u16, msg: Message) {
         self.out.send(Address::Node(to), msg);
+    }
+
+    /// Applies a change to the records in memory, and starts writing it to disk.
+    fn persist_change(&mut self, change: Change) -> WriteId {
+        self.state.records.take(&change);
+        self.out.save(Delta::Records(change))
+    }
+
+    /// Adds `event` to the trace once the disk write `write_id` is durable.
+    fn note_once_durable(&mut self, write_id: WriteId, event: ProtocolEvent) {
+        self.state.unsaid.once(write_id, event);
     }
 }
 
@@ -397,16 +424,16 @@ impl Protocol for TwoPhaseCommit {
             records,
             asked: OrdMap::new(),
             active: OrdMap::new(),
-            committed: committed.into_iter().map(|t| (t, BTreeSet::new())).collect(),
+            committed: committed.into_iter().map(|id| (id, BTreeSet::new())).collect(),
             told,
             suspected: BTreeSet::new(),
             unsaid: DeferredEvents::default(),
         };
-        let coordinates = self.is_coordinator(me);
-        let role = if coordinates { Role::Coordinator } else { Role::Participant };
+        let is_coordinator = self.is_coordinator(me);
+        let role = if is_coordinator { Role::Coordinator } else { Role::Participant };
         out.note(ProtocolEvent::Role { role, epoch: 0 });
         let mut step = Step { config: self, state: &mut state, out };
-        if coordinates {
+        if is_coordinator {
             step.recover_coordinator();
         } else {
             step.recover_participant();
@@ -414,6 +441,8 @@ impl Protocol for TwoPhaseCommit {
         state
     }
 
+    /// After a restart, adds to the trace the outcomes whose writes reached the disk, but which the
+    /// node had not reported when it crashed.
     fn report_kept_writes(&self, crashed: &State, up_to: WriteId, out: &mut Outbox<Self>) {
         crashed.unsaid.note_outcomes(up_to, out);
     }
@@ -422,10 +451,11 @@ impl Protocol for TwoPhaseCommit {
         let mut step = Step { config: self, state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
-            Event::Timeout(Timer::Votes(t)) => step.on_vote_timeout(t),
-            Event::Timeout(Timer::Acks(t)) => step.on_ack_timeout(t),
-            Event::Timeout(Timer::Decision(t)) => step.on_decision_timeout(t),
+            Event::Timeout(Timer::Votes(transaction)) => step.on_vote_timeout(transaction),
+            Event::Timeout(Timer::Acks(transaction)) => step.on_ack_timeout(transaction),
+            Event::Timeout(Timer::Decision(transaction)) => step.on_decision_timeout(transaction),
             Event::Request { call, op } => step.on_request(call, op),
+            // Emit the trace events that were waiting for this write.
             Event::Saved(write_id) => step.state.unsaid.say(write_id, step.out),
         }
     }
@@ -435,24 +465,25 @@ impl Protocol for TwoPhaseCommit {
             Delta::Records(change) => {
                 stable.records.take(&change);
             }
-            Delta::Commit(t) => {
-                stable.committed.insert(t);
-                stable.records.outcomes.remember(t, true);
-                stable.told.remember(CallId { attempt: 0, ..t }, true);
+            Delta::Commit(transaction) | Delta::Refuse(transaction) => {
+                let is_commit = matches!(delta, Delta::Commit(_));
+                if is_commit {
+                    stable.committed.insert(transaction);
+                }
+                stable.records.outcomes.remember(transaction, is_commit);
+                stable.told.remember(request_id(transaction), is_commit);
             }
-            Delta::Refuse(t) => {
-                stable.records.outcomes.remember(t, false);
-                stable.told.remember(CallId { attempt: 0, ..t }, false);
-            }
-            Delta::Forget(t) => {
-                stable.committed.remove(&t);
+            Delta::Forget(transaction) => {
+                stable.committed.remove(&transaction);
             }
         }
     }
 
     fn broken_invariant(&self, state: &State) -> Option<&'static str> {
-        let is_decided =
-            |t: &CallId| state.committed.contains_key(t) || state.records.outcomes.contains(*t);
+        let is_decided = |transaction: &CallId| {
+            state.committed.contains_key(transaction)
+                || state.records.outcomes.contains(*transaction)
+        };
         if state.active.keys().any(is_decided) {
             return Some("a decided transaction does not begin again");
         }
@@ -496,7 +527,8 @@ impl Protocol for TwoPhaseCommit {
         _: Address,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
-        byzantine::forge(msg, signer, self.is_coordinator(signer.me().node()?))
+        let is_coordinator = self.is_coordinator(signer.me().node()?);
+        byzantine::forge(msg, signer.lie_kind(), is_coordinator)
     }
 
     fn flip(mut what: Flip<'_, Self>, bit: u64) -> bool {

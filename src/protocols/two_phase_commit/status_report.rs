@@ -1,58 +1,69 @@
 //! Builds a node's status summary and its detailed report, for display in the UI.
 
-use super::{State, TwoPhaseCommit, atomic};
+use super::{State, TwoPhaseCommit};
+use crate::protocols::common::transaction_participant::name as transaction_name;
 use crate::sim::{NodeStatus, Report, Role};
 
 /// Maximum number of transactions that a node's report lists individually.
 const TRANSACTIONS_LISTED_MAX: usize = 8;
 
 impl TwoPhaseCommit {
-    pub(super) fn status_summary(&self, s: &State) -> NodeStatus {
-        if self.is_coordinator(s.me) {
-            let open = s.active.len() as u64;
-            let (told, _) = s.told.counts();
-            let leader = Some(self.spec.coordinator);
-            return NodeStatus {
-                role: Role::Coordinator,
-                leader,
-                length: told + open,
-                decided: told,
-                ..NodeStatus::default()
-            };
+    /// Fits the node into the status that all protocols share, in which transactions take the place
+    /// of log entries. For the coordinator, `decided` counts both commits and aborts.
+    pub(super) fn status_summary(&self, state: &State) -> NodeStatus {
+        if !self.is_coordinator(state.me) {
+            return state.records.in_brief(self.spec.coordinator);
         }
-        s.records.in_brief(self.spec.coordinator)
+        let (ended, _) = state.told.counts();
+        NodeStatus {
+            role: Role::Coordinator,
+            leader: Some(self.spec.coordinator),
+            length: ended + state.active.len() as u64,
+            decided: ended,
+            ..NodeStatus::default()
+        }
     }
 
-    pub(super) fn full_report(&self, s: &State, rows: usize) -> Report {
-        let status = self.status_summary(s);
-        if !self.is_coordinator(s.me) {
-            let mut lines = s.records.rows(&s.locks);
-            lines.extend(s.asked.iter().take(TRANSACTIONS_LISTED_MAX).map(|(t, times)| {
-                ("queries", format!("{} for the outcome of {}", times, atomic::name(*t)))
-            }));
-            let log = s.records.log_rows(rows);
-            return Report {
-                glance: status,
-                rows: lines,
-                log,
-                store: s.records.store.values().collect(),
-            };
+    /// Builds what the node inspector shows: labelled values such as `undecided: 2` and, for a
+    /// participant, its store and its last `rows` transactions in doubt.
+    pub(super) fn full_report(&self, state: &State, rows: usize) -> Report {
+        if self.is_coordinator(state.me) {
+            self.coordinator_report(state)
+        } else {
+            self.participant_report(state, rows)
         }
+    }
+
+    fn participant_report(&self, state: &State, rows: usize) -> Report {
+        let mut lines = state.records.rows(&state.locks);
+        for (transaction, count) in state.asked.iter().take(TRANSACTIONS_LISTED_MAX) {
+            let name = transaction_name(*transaction);
+            lines.push(("queries", format!("{count} for the outcome of {name}")));
+        }
+        Report {
+            glance: self.status_summary(state),
+            rows: lines,
+            log: state.records.log_rows(rows),
+            store: state.records.store.values().collect(),
+        }
+    }
+
+    fn coordinator_report(&self, state: &State) -> Report {
         let mut lines = vec![
-            ("waiting for", self.describe_wait(s)),
-            ("undecided", s.active.len().to_string()),
-            ("awaiting acks", s.committed.len().to_string()),
+            ("waiting for", self.describe_wait(state)),
+            ("undecided", state.active.len().to_string()),
+            ("awaiting acks", state.committed.len().to_string()),
         ];
-        lines.extend(s.active.iter().take(TRANSACTIONS_LISTED_MAX).map(|(t, active)| {
+        for (transaction, active) in state.active.iter().take(TRANSACTIONS_LISTED_MAX) {
             let votes = format!("{} of {} yes", active.yes.len(), self.participant_count());
-            ("votes", format!("{}: {votes}", atomic::name(*t)))
-        }));
-        lines.push(("outcomes", s.told.in_words()));
-        Report { glance: status, rows: lines, ..Report::default() }
+            lines.push(("votes", format!("{}: {votes}", transaction_name(*transaction))));
+        }
+        lines.push(("outcomes", state.told.in_words()));
+        Report { glance: self.status_summary(state), rows: lines, ..Report::default() }
     }
 
-    fn describe_wait(&self, s: &State) -> String {
-        match (s.active.len(), s.committed.len()) {
+    fn describe_wait(&self, state: &State) -> String {
+        match (state.active.len(), state.committed.len()) {
             (0, 0) => "requests".to_owned(),
             (0, _) => format!("acks; resends every {}", self.spec.ack_timeout),
             _ => format!("votes; aborts after {}", self.spec.vote_timeout),

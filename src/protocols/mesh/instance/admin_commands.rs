@@ -1,6 +1,10 @@
 //! Admin commands: the tool that issues one, the safety check that approves it, and the instances
 //! that it stops.
 //!
+//! The tool is a service with a `command` setting. It asks its dependencies for approval, and each
+//! refuses if the command would stop all instances of a service that it `guards`. If all approve,
+//! the tool sends `Message::Stop` to the target instances.
+//!
 //! A stopped instance is not faulty. It keeps running as instructed, but serves no requests.
 
 use std::mem;
@@ -14,63 +18,73 @@ use crate::sim::{Address, Event, ProtocolEvent, Span};
 impl Step<'_> {
     /// Sends this service's admin command to the target instances, if its dependencies approved it.
     pub fn on_approval_result(&mut self, is_approved: bool) {
-        let Some(order) = &self.service.spec.command else { return };
+        let Some(command) = &self.service.spec.command else { return };
         if !is_approved {
             return self.out.note(ProtocolEvent::Other(COMMAND_ABORTED, [0; 2]));
         }
-        let instances = self.command_targets(order);
-        for copy in instances {
-            self.out.send(copy, Message::Stop { confirm: order.confirm });
+        for instance in self.command_targets(command) {
+            self.out.send(instance, Message::Stop { confirm: command.confirm });
         }
     }
 
-    fn command_targets(&self, order: &CommandSpec) -> Vec<Address> {
-        let part = self.mesh.layout.parts.iter().find(|part| part.name == order.stops);
-        let instances = part.map(|part| part.copies().collect::<Vec<_>>()).unwrap_or_default();
-        let most = if order.copies == 0 { instances.len() } else { usize::from(order.copies) };
-        instances.into_iter().take(most).collect()
+    /// Lists the instances that a command stops. A count of zero means all of them.
+    fn command_targets(&self, command: &CommandSpec) -> Vec<Address> {
+        let instances = self.graph.instances(&command.stops);
+        match command.copies {
+            0 => instances.collect(),
+            count => instances.take(count.into()).collect(),
+        }
     }
 
     /// Returns the message that asks a dependency to approve this service's admin command.
-    pub fn approval_request(&self, call: u32, order: &CommandSpec) -> Message {
-        let place = self.mesh.layout.parts.iter().position(|part| part.name == order.stops);
-        let instances = self.command_targets(order).len() as u16;
-        Message::May { call, part: place.unwrap_or_default() as u16, copies: instances }
+    pub fn approval_request(&self, call: u32, command: &CommandSpec) -> Message {
+        let services = &self.graph.parts;
+        let target = services.iter().position(|service| service.name == command.stops);
+        let instances = self.command_targets(command).len() as u16;
+        Message::May { call, part: target.unwrap_or_default() as u16, copies: instances }
     }
 
-    /// Handles a request for approval to stop `instances` instances of a service.
-    pub fn on_approval_request(&mut self, from: Address, call: u32, part: u16, instances: u16) {
-        let part = &self.mesh.layout.parts[usize::from(part)];
-        let is_harmful =
-            self.service.spec.guards.contains(&part.name) && instances >= part.min_instances;
-        if is_harmful && !self.out.hits_bug() {
-            self.out.note(ProtocolEvent::Other(COMMAND_REJECTED, [0; 2]));
-            return self.out.send(from, Message::Answer { call, with: Answer::Failed });
+    /// Handles a request for approval to stop this many instances of the service at index `target`.
+    pub fn on_approval_request(&mut self, from: Address, call: u32, target: u16, instances: u16) {
+        let target = &self.graph.parts[usize::from(target)];
+        let is_guarded = self.service.spec.guards.contains(&target.name);
+        let is_harmful = is_guarded && instances >= target.min_instances;
+        // Serve a harmless command's request like any other. A successful response approves it.
+        if !is_harmful {
+            return self.on_request(WorkOrigin::Instance(from, call, Kind::default()).into());
         }
-        if is_harmful {
+
+        if self.out.activate_bug() {
             // A bug in the safety check lets this harmful command through. Approve it now, without
             // queuing, because the trace blames a bug only for effects of the current event.
             return self.out.send(from, Message::Answer { call, with: Answer::Whole });
         }
-        self.on_request(WorkOrigin::Instance(from, call, Kind::default()).into());
+        self.out.note(ProtocolEvent::Other(COMMAND_REJECTED, [0; 2]));
+        self.out.send(from, Message::Answer { call, with: Answer::Failed });
     }
 
     /// Carries out a stop command from the admin tool at address `tool`. This instance drops all
     /// its work and stops. If the command has `disconnects` set, only its network links go down.
-    pub fn stop(&mut self, tool: Address, confirm: Span) {
-        let command = self.mesh.layout.of(tool).and_then(|tool| tool.spec.command.as_ref());
-        let (state, by) = if command.is_some_and(|command| command.disconnects) {
-            (&mut self.state.disconnected, DISCONNECTED)
+    ///
+    /// The command is undone after `rollback_after`, unless that is zero.
+    pub fn on_stop_command(&mut self, tool: Address, rollback_after: Span) {
+        let command = self.graph.service_of(tool).and_then(|tool| tool.spec.command.as_ref());
+        if command.is_some_and(|command| command.disconnects) {
+            if self.state.disconnected {
+                return;
+            }
+            self.state.disconnected = true;
+            self.report_impaired(DISCONNECTED);
         } else {
-            (&mut self.state.stopped, STOPPED)
-        };
-        if mem::replace(state, true) {
-            return;
+            if self.state.stopped {
+                return;
+            }
+            self.state.stopped = true;
+            self.report_impaired(STOPPED);
         }
 
-        self.out.note(ProtocolEvent::Impaired { by });
-        if confirm > Span::ZERO {
-            self.out.arm(Timer::Undo, confirm..=confirm);
+        if rollback_after > Span::ZERO {
+            self.arm(Timer::Undo, rollback_after);
         }
         if self.state.stopped {
             self.abandon_work();
@@ -79,21 +93,30 @@ impl Step<'_> {
 
     /// Undoes an admin command that stopped or disconnected this instance, and runs the health
     /// check immediately.
-    pub fn start(&mut self) {
-        let stopped = mem::take(&mut self.state.stopped).then_some(STOPPED);
-        let disconnected = mem::take(&mut self.state.disconnected).then_some(DISCONNECTED);
-        for by in stopped.into_iter().chain(disconnected) {
-            self.out.disarm(Timer::Undo);
-            self.out.note(ProtocolEvent::Mended { by });
-            self.out.arm(Timer::Beat, Span::ZERO..=Span::ZERO);
+    pub fn undo_stop_command(&mut self) {
+        let was_stopped = mem::take(&mut self.state.stopped);
+        let was_disconnected = mem::take(&mut self.state.disconnected);
+        if was_stopped {
+            self.recover_from_command(STOPPED);
         }
-        if stopped.is_some() {
+        if was_disconnected {
+            self.recover_from_command(DISCONNECTED);
+        }
+        if was_stopped {
             self.start_after_repair();
         }
     }
 
-    /// Returns whether this instance ignores `event` because it is stopped. No timer is ignored,
-    /// because a periodic one would never be armed again.
+    /// Cancels the pending rollback, and reports that `condition` has ended.
+    fn recover_from_command(&mut self, condition: &'static str) {
+        self.out.disarm(Timer::Undo);
+        self.report_recovered(condition);
+        self.schedule_health_check_now();
+    }
+
+    /// Returns whether this instance ignores `event` because it is stopped. It still handles admin
+    /// commands and its dependencies' health reports (`Well`). It also handles all timers, because
+    /// a periodic one would otherwise never be armed again.
     pub fn ignores(&self, event: &Event<Mesh>) -> bool {
         let is_handled_while_stopped = matches!(
             event,

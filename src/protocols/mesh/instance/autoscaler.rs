@@ -4,6 +4,10 @@
 //! of instances, and the unneeded ones wait on standby. There is no central controller that a fault
 //! could stop: every instance publishes its load to the others, and all of them compute the same
 //! decision.
+//!
+//! In each scaling interval, an instance adds up its workers' busy time (`meter_load`), sends the
+//! mean to the others (`publish_load`), waits briefly for theirs, and decides whether it should be
+//! running (`scale`).
 
 use std::collections::VecDeque;
 use std::mem;
@@ -26,22 +30,37 @@ pub(crate) struct Autoscaler {
     /// the time `metered_until`.
     busy_time: Span,
     metered_until: Instant,
-    /// The load that each instance reported in this scaling interval, as (mean number of busy
-    /// workers × 1,000, whether the instance is active rather than on standby).
-    loads: SmallMap<Address, (u64, bool)>,
-    /// The instance counts that the autoscaler computed recently, each with its time. The highest
-    /// count is used, which delays scaling down.
-    recommendations: VecDeque<(Instant, u16)>,
+    /// The load that each instance reported in this scaling interval.
+    loads: SmallMap<Address, Load>,
+    /// The instance counts that the autoscaler computed recently, oldest first.
+    recommendations: VecDeque<Recommendation>,
 }
 
-/// Returns how many instances the service needs for its worker utilisation to meet the autoscaler's
-/// target.
-fn desired_instances(spec: &AutoscaleSpec, workers: u32, busy: u64, active: u64) -> u64 {
-    // Express both loads in millionths of a worker: `busy` is the service's total load, and `each`
-    // is the load that one instance should carry.
-    let (busy, each) = (busy * 1_000, u64::from(workers) * u64::from(spec.target.as_ppm()));
-    let is_tolerated = busy.abs_diff(active * each) * 100 <= active * each * TOLERANCE_PERCENT;
-    if is_tolerated && active > 0 { active } else { busy.div_ceil(each) }
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Load {
+    /// Mean number of busy workers, multiplied by 1,000.
+    busy: u64,
+    /// Whether the instance is running or starting, and not on standby.
+    is_active: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Recommendation {
+    at: Instant,
+    instances: u16,
+}
+
+impl Autoscaler {
+    /// Records that the service needs this many instances now. Returns the highest count within the
+    /// last `window`, which delays scaling down.
+    fn stabilise(&mut self, instances: u16, now: Instant, window: Span) -> u16 {
+        let recent = &mut self.recommendations;
+        while recent.front().is_some_and(|oldest| now.since(oldest.at) >= window) {
+            recent.pop_front();
+        }
+        recent.push_back(Recommendation { at: now, instances });
+        recent.iter().map(|recommendation| recommendation.instances).max().unwrap_or_default()
+    }
 }
 
 impl Step<'_> {
@@ -60,27 +79,36 @@ impl Step<'_> {
 
     /// Adds the workers' busy time since the previous event to the autoscaler's load measurement.
     pub(super) fn meter_load(&mut self) {
-        if self.service.spec.autoscale.is_some() {
-            let (state, now) = (&mut self.state.autoscaler, self.out.monotonic());
-            let elapsed = now.since(mem::replace(&mut state.metered_until, now));
-            state.busy_time = state.busy_time + Span(elapsed.0 * u64::from(self.state.busy));
+        if self.service.spec.autoscale.is_none() {
+            return;
         }
+        let now = self.out.monotonic();
+        let autoscaler = &mut self.state.autoscaler;
+        let elapsed = now.since(autoscaler.metered_until);
+        autoscaler.metered_until = now;
+        autoscaler.busy_time = autoscaler.busy_time + Span(elapsed.0 * u64::from(self.state.busy));
     }
 
+    /// Sends this instance's load to the service's other instances, and schedules the scaling
+    /// decision.
     pub(super) fn publish_load(&mut self) {
         let Some(spec) = &self.service.spec.autoscale else { return };
-        let busy = mem::take(&mut self.state.autoscaler.busy_time).0 * 1_000 / spec.interval.0;
-        let (me, is_active) = (self.state.me, self.state.phase != Phase::Standby);
-        for other in self.service.copies().filter(|other| *other != me) {
-            self.out.send(other, Message::Load { busy, is_active });
+        let busy_time = mem::take(&mut self.state.autoscaler.busy_time);
+        let busy = busy_time.0 * 1_000 / spec.interval.0;
+        let is_active = self.state.phase != Phase::Standby;
+
+        let me = self.state.me;
+        for peer in self.service.instances().filter(|instance| *instance != me) {
+            self.out.send(peer, Message::Load { busy, is_active });
         }
         self.record_load(me, busy, is_active);
+
         self.schedule_measurement();
         self.arm(Timer::Scale, METRICS_WAIT.min(Span(spec.interval.0 / 2)));
     }
 
     pub(super) fn record_load(&mut self, from: Address, busy: u64, is_active: bool) {
-        self.state.autoscaler.loads.insert(from, (busy, is_active));
+        self.state.autoscaler.loads.insert(from, Load { busy, is_active });
     }
 
     /// Computes how many instances the service needs, and starts this instance or puts it on
@@ -88,39 +116,58 @@ impl Step<'_> {
     /// standby instance replaces it.
     pub(super) fn scale(&mut self) {
         let Some(spec) = &self.service.spec.autoscale else { return };
-        // A stopped instance has not heard the others' loads.
+        // An instance that an admin command has stopped ignores the others' loads, so it has no
+        // basis for a decision.
         if self.state.stopped {
             return;
         }
-        let workers = self.state.workers(self.service);
-        let (state, now) = (&mut self.state.autoscaler, self.out.monotonic());
-        let loads = mem::take(&mut state.loads);
-        let busy = loads.values().map(|load| load.0).sum();
-        let active = loads.values().filter(|load| load.1).count() as u64;
-        let needed = desired_instances(spec, workers, busy, active);
-        let needed =
-            needed.clamp(self.service.min_instances.into(), self.service.spec.copies.into());
-        let recent = &mut state.recommendations;
-        while recent.pop_front_if(|(at, _)| now.since(*at) >= spec.scale_down_delay).is_some() {}
-        recent.push_back((now, needed as u16));
-        let replicas = recent.iter().map(|(_, needed)| *needed).max().unwrap_or_default();
-        let is_needed = loads.range(..self.state.me).count() < usize::from(replicas);
-        match (self.state.phase, is_needed) {
-            (Phase::Standby, true) => {
-                self.report_event(InstanceEvent::Added { replicas });
-                self.empty_cache();
-                self.enter_starting_phase(spec.delay);
-            }
-            // The autoscaler no longer needs this instance, so put it on standby. It still serves
-            // the requests that it has accepted or that are on their way to it.
-            (Phase::Running | Phase::Starting, false) => {
-                self.state.phase = Phase::Standby;
-                self.report_event(InstanceEvent::Standby);
-                self.out.disarm(Timer::Launch);
-                self.out.disarm(Timer::Ready);
-                self.announce_leaving();
-            }
-            _ => {}
+
+        let loads = mem::take(&mut self.state.autoscaler.loads);
+        let min_instances = u64::from(self.service.min_instances);
+        // In a resolved service, `copies` is the autoscaler's maximum.
+        let max_instances = u64::from(self.service.spec.copies);
+        let desired = desired_instances(spec, self.state.workers(self.service), &loads)
+            .clamp(min_instances, max_instances) as u16;
+        let now = self.out.monotonic();
+        let replicas = self.state.autoscaler.stabilise(desired, now, spec.scale_down_delay);
+
+        // Of the instances that reported, those with the lowest addresses run.
+        let rank = loads.range(..self.state.me).count();
+        let is_needed = rank < usize::from(replicas);
+        let is_on_standby = self.state.phase == Phase::Standby;
+        if is_needed && is_on_standby {
+            self.report_event(InstanceEvent::Added { replicas });
+            self.empty_cache();
+            self.enter_starting_phase(spec.delay);
+        } else if !is_needed && !is_on_standby {
+            self.enter_standby();
         }
     }
+
+    /// Puts this instance on standby. It still serves the requests that it has accepted or that are
+    /// in flight to it.
+    fn enter_standby(&mut self) {
+        self.state.phase = Phase::Standby;
+        self.report_event(InstanceEvent::Standby);
+        self.out.disarm(Timer::Launch);
+        self.out.disarm(Timer::Ready);
+        self.announce_leaving();
+    }
+}
+
+/// Returns how many instances the service needs for its worker utilisation to meet the autoscaler's
+/// target. Each instance has `workers` workers.
+fn desired_instances(spec: &AutoscaleSpec, workers: u32, loads: &SmallMap<Address, Load>) -> u64 {
+    let active = loads.values().filter(|load| load.is_active).count() as u64;
+
+    // `busy` is in thousandths of a worker and the target in parts per million, so convert both to
+    // millionths of a worker.
+    let total = loads.values().map(|load| load.busy).sum::<u64>() * 1_000;
+    let target_per_instance = u64::from(workers) * u64::from(spec.target.as_ppm());
+    let target = active * target_per_instance;
+
+    let is_near_target = total.abs_diff(target) * 100 <= target * TOLERANCE_PERCENT;
+    // Near the target, keep the current count. Otherwise use the fewest instances that carry the
+    // load without exceeding the target.
+    if is_near_target && active > 0 { active } else { total.div_ceil(target_per_instance) }
 }

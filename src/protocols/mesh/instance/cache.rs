@@ -1,11 +1,18 @@
 //! A cache of the dependencies' responses: hits, expiry, and refilling after a restart.
+//!
+//! Requests have no keys, so the cache only counts its entries. A request hits with a probability
+//! of the configured hit rate times the fraction of the cache that is filled. All entries share one
+//! age: the time since the dependencies last responded.
+//!
+//! A *revalidation* calls the dependencies without a request, which resets that age. It runs
+//! periodically (`Timer::Renew`), unless the `cache_refresh` switch is off. A cache is *cold* from
+//! the time that it is emptied until it is half full again.
 
 use super::Step;
 use super::state::WorkOrigin;
-use crate::protocols::mesh::{Answer, Stale, Timer};
-use crate::sim::DecisionKind;
+use crate::protocols::mesh::{Answer, KeepsSpec, Stale, Timer};
 use crate::sim::event_and_timer_text::{COLD_CACHE, STALE_CACHE};
-use crate::sim::{Instant, ProtocolEvent, Span};
+use crate::sim::{DecisionKind, Instant, Span};
 
 /// Number of times that a cache is revalidated within one time to live (TTL).
 const REVALIDATIONS_PER_TTL: u64 = 3;
@@ -26,92 +33,142 @@ pub struct CacheState {
     pub is_stale: bool,
 }
 
+impl CacheState {
+    /// Returns whether the entries are older than the TTL.
+    fn is_past_ttl(&self, spec: &KeepsSpec, now: Instant) -> bool {
+        now.since(self.refreshed_at) > spec.fresh
+    }
+
+    /// Returns the probability of a hit, in parts per million.
+    fn hit_probability(&self, spec: &KeepsSpec) -> u64 {
+        u64::from(self.entry_count) * u64::from(spec.hits.as_ppm()) / u64::from(spec.keys)
+    }
+}
+
+fn revalidation_interval(spec: &KeepsSpec) -> Span {
+    let ttl = spec.fresh;
+    Span(ttl.0 / REVALIDATIONS_PER_TTL)
+}
+
 impl Step<'_> {
+    fn cache(&mut self) -> &mut CacheState {
+        &mut self.state.kept
+    }
+
+    /// Starts with a full cache, or with an empty one after a restart.
     pub(super) fn boot_cache(&mut self, is_restart: bool) {
-        let Some(cache) = &self.service.spec.keeps else { return };
-        self.out.arm(Timer::Renew, Span::ZERO..=Span(cache.fresh.0 / REVALIDATIONS_PER_TTL));
-        (self.state.kept.entry_count, self.state.kept.refreshed_at) =
-            (cache.keys, self.out.monotonic());
+        let Some(spec) = self.service.spec.cache() else { return };
+        // Run the first revalidation at a random time within one interval.
+        self.out.arm(Timer::Renew, Span::ZERO..=revalidation_interval(spec));
+        self.cache().entry_count = spec.keys;
+        self.cache().refreshed_at = self.out.monotonic();
         if is_restart {
             self.empty_cache();
         }
     }
 
     pub(super) fn empty_cache(&mut self) {
-        self.state.kept.entry_count = 0;
-        if self.service.spec.keeps.is_some()
-            && !std::mem::replace(&mut self.state.kept.is_cold, true)
-        {
-            self.out.note(ProtocolEvent::Impaired { by: COLD_CACHE });
+        self.cache().entry_count = 0;
+        if self.service.spec.cache().is_some() {
+            self.report_cold_cache();
+        }
+    }
+
+    fn report_cold_cache(&mut self) {
+        if !self.cache().is_cold {
+            self.cache().is_cold = true;
+            self.report_impaired(COLD_CACHE);
         }
     }
 
     /// Returns the cached response to a request, if there is one that may be served.
     pub(super) fn look_up_cache(&mut self) -> Option<Answer> {
-        let cache = self.service.spec.keeps.as_ref()?;
+        let spec = self.service.spec.cache()?;
         let now = self.out.monotonic();
-        let before = std::mem::replace(&mut self.state.kept.accessed_at, now);
-        if cache.idle > Span::ZERO && now.since(before) > cache.idle {
+        let idle_time = now.since(self.cache().accessed_at);
+        self.cache().accessed_at = now;
+        // An idle timeout of zero means that there is none.
+        if spec.idle > Span::ZERO && idle_time > spec.idle {
             self.empty_cache();
         }
-        let is_stale = now.since(self.state.kept.refreshed_at) > cache.fresh;
-        let full = u64::from(self.state.kept.entry_count) * u64::from(cache.hits.as_ppm());
-        let has_expired = is_stale && cache.stale == Stale::Refuse;
+
+        // Entries past their TTL are stale. They have expired if the cache may not serve them.
+        let is_stale = self.cache().is_past_ttl(spec, now);
+        let has_expired = is_stale && spec.stale == Stale::Refuse;
         if has_expired {
+            // This only records the reason for the miss in the trace.
             self.out.decide(DecisionKind::CacheExpires);
         }
-        if !self.with_probability(full / u64::from(cache.keys)) || has_expired {
+        let hit_probability = self.cache().hit_probability(spec);
+        let is_hit = self.with_probability(hit_probability);
+        if !is_hit || has_expired {
             return None;
         }
-        if is_stale && !std::mem::replace(&mut self.state.kept.is_stale, true) {
-            self.out.note(ProtocolEvent::Impaired { by: STALE_CACHE });
+
+        if is_stale {
+            self.on_stale_hit();
+            return Some(Answer::Old);
+        }
+        Some(Answer::Whole)
+    }
+
+    fn on_stale_hit(&mut self) {
+        if !self.cache().is_stale {
+            self.cache().is_stale = true;
+            self.report_impaired(STALE_CACHE);
         }
         // Without the background refresh, a stale hit starts one refresh (stale-while-revalidate).
-        if is_stale
-            && !self.mesh.layout.refreshes_caches
-            && !self
-                .state
-                .jobs
-                .values()
-                .any(|it| it.request.origin == WorkOrigin::CacheRevalidation)
-        {
+        if !self.graph.refreshes_caches && !self.is_revalidating() {
             self.start_internal_job(WorkOrigin::CacheRevalidation);
         }
-        Some(if is_stale { Answer::Old } else { Answer::Whole })
+    }
+
+    fn is_revalidating(&self) -> bool {
+        self.state.jobs.values().any(|job| job.request.origin == WorkOrigin::CacheRevalidation)
     }
 
     /// Updates the cache after a successful response from the dependencies.
     pub(super) fn update_cache(&mut self, origin: WorkOrigin) {
-        let Some(cache) = &self.service.spec.keeps else { return };
-        let kept = &mut self.state.kept;
+        let Some(spec) = self.service.spec.cache() else { return };
         let now = self.out.monotonic();
         // If the entries have expired and the cache may not serve stale ones, discard them all. The
         // cache then refills from empty.
-        if now.since(kept.refreshed_at) > cache.fresh && cache.stale == Stale::Refuse {
-            kept.entry_count = 0;
-            if cache.keys > 2 && !std::mem::replace(&mut kept.is_cold, true) {
-                self.out.note(ProtocolEvent::Impaired { by: COLD_CACHE });
+        if self.cache().is_past_ttl(spec, now) && spec.stale == Stale::Refuse {
+            self.cache().entry_count = 0;
+            // Do not report a cache of one or two keys as cold: a single entry makes it half full
+            // again.
+            if spec.keys > 2 {
+                self.report_cold_cache();
             }
         }
-        kept.refreshed_at = now;
+
+        let cache = self.cache();
+        cache.refreshed_at = now;
+        // A request that missed adds one entry. A revalidation only resets the age.
         if origin.is_request() {
-            kept.entry_count = (kept.entry_count + 1).min(cache.keys);
+            cache.entry_count = (cache.entry_count + 1).min(spec.keys);
         }
-        if kept.entry_count * 2 >= cache.keys && std::mem::take(&mut kept.is_cold) {
-            self.out.note(ProtocolEvent::Mended { by: COLD_CACHE });
+
+        let is_half_full = cache.entry_count * 2 >= spec.keys;
+        if is_half_full && cache.is_cold {
+            cache.is_cold = false;
+            self.report_recovered(COLD_CACHE);
         }
-        if std::mem::take(&mut kept.is_stale) {
-            self.out.note(ProtocolEvent::Mended { by: STALE_CACHE });
+        if self.cache().is_stale {
+            self.cache().is_stale = false;
+            self.report_recovered(STALE_CACHE);
         }
     }
 
-    /// Revalidates the cache unless the dependencies have responded recently.
+    /// Revalidates the cache, unless the dependencies have responded within half an interval.
     pub(super) fn revalidate_cache(&mut self) {
-        let Some(cache) = &self.service.spec.keeps else { return };
-        let interval = Span(cache.fresh.0 / REVALIDATIONS_PER_TTL);
+        let Some(spec) = self.service.spec.cache() else { return };
+        let interval = revalidation_interval(spec);
         self.arm(Timer::Renew, interval);
-        let is_due = self.out.monotonic().since(self.state.kept.refreshed_at).0 * 2 >= interval.0;
-        if is_due && self.mesh.layout.refreshes_caches {
+
+        let age = self.out.monotonic().since(self.cache().refreshed_at);
+        let is_due = age.0 * 2 >= interval.0;
+        if is_due && self.graph.refreshes_caches {
             self.start_internal_job(WorkOrigin::CacheRevalidation);
         }
     }

@@ -1,111 +1,168 @@
 //! Decides which dependencies a request calls and when: in sequence or in parallel, with fallbacks
 //! and optional dependencies.
+//!
+//! A *job* is an incoming request or an internal task, such as a health probe. It goes through the
+//! service's call order in *steps*. A step makes its calls to one dependency in sequence, or calls
+//! several adjacent `parallel` dependencies at once. The next step begins when all have finished.
+//!
+//! For example, if `b` and `c` are `parallel`, the call order `a, b, c, d` has three steps: `a`,
+//! then `b` and `c` together, then `d`. A job's `next_step` is the position in that order at which
+//! its next step starts.
+//!
+//! The type `Step` is unrelated: it is the instance that is handling the current event.
 
 use super::Step;
-use super::state::{Attempt, WorkOrigin};
+use super::state::{Attempt, FailedCall, Request, WorkOrigin};
 use crate::protocols::mesh::Answer;
-use crate::sim::{Address, CallEvent, CallFailure};
+use crate::sim::{CallEvent, CallFailure};
 
 impl Step<'_> {
-    /// Makes the next dependency calls of job `id` (a request or internal task), or completes the
-    /// job if none remain.
+    /// Makes the next calls of job `id`, or completes the job if none remain. Does nothing while a
+    /// call is in flight.
     pub(super) fn advance_job(&mut self, id: u32) {
-        while let Some(job) = self.state.jobs.get_mut(&id).filter(|job| job.calls_in_flight == 0) {
-            let (origin, next, answer) = (job.request.origin, job.next_step, job.worst_status);
+        while let Some(job) = self.state.jobs.get_mut(&id)
+            && job.calls_in_flight == 0
+        {
+            let origin = job.request.origin;
+            let next_step = job.next_step;
+            // The current step has sequential calls left. Its dependency is the one just before
+            // `next_step`.
             if job.calls_left > 0 {
                 job.calls_left -= 1;
-                let need = self.dependency_at(origin, next - 1).expect("the job is at this step");
-                return self.start_call(id, need, false);
+                let dependency =
+                    self.dependency_at(origin, next_step - 1).expect("the job is at this step");
+                let is_optional = self.service.dependency_spec(dependency).optional;
+                return self.start_call(id, dependency, is_optional);
             }
+
+            // The current step is finished. Later steps must not reuse the connections that it
+            // holds.
             job.held_before_step = job.held_connections.len();
-            if self.dependency_at(origin, next).is_none() {
-                return self.complete_job(id, Ok(answer));
+            let status = job.worst_status;
+            if self.dependency_at(origin, next_step).is_none() {
+                return self.complete_job(id, Ok(status));
             }
-            self.begin_step(id, origin, next);
+            self.begin_step(id, origin, next_step);
         }
     }
 
-    /// Returns the index of the dependency at position `step` in a job's call order, or `None` past
-    /// the end.
-    fn dependency_at(&self, origin: WorkOrigin, step: usize) -> Option<usize> {
+    /// Returns the dependency at this position in a job's call order, or `None` past the end. An
+    /// internal task ignores the configured order, and goes through all dependencies.
+    fn dependency_at(&self, origin: WorkOrigin, position: usize) -> Option<usize> {
         match origin {
+            // Another instance's probe is answered without any calls.
             WorkOrigin::IncomingProbe(..) => None,
-            _ if origin.is_request() => self.service.call_order.get(step).copied(),
-            _ => (step < self.service.needs.len()).then_some(step),
+            _ if origin.is_request() => self.service.call_order.get(position).copied(),
+            _ => (position < self.service.dependency_count()).then_some(position),
         }
     }
 
-    /// Starts the step at position `first` in the call order of job `id`. If the dependency there
-    /// is marked `parallel`, calls it at once, together with any parallel dependencies that
-    /// directly follow it. Otherwise only records how many sequential calls the job must make to
-    /// it.
+    /// Starts the step at position `first` in the call order of job `id`. Parallel calls are made
+    /// at once. Sequential ones are only counted here, and `advance_job` makes them.
     fn begin_step(&mut self, id: u32, origin: WorkOrigin, first: usize) {
-        let part = self.service;
-        let is_parallel = |need: &usize| origin.is_request() && part.need(*need).parallel;
-        let (mut next, mut left) = (first, 0);
-        while let Some(need) = self.dependency_at(origin, next).filter(is_parallel) {
-            next += 1;
-            for _ in 0..self.count_calls(id, need) {
-                self.start_call(id, need, false);
+        // Start the calls to all adjacent parallel dependencies. Internal tasks never call in
+        // parallel.
+        let mut next_step = first;
+        while let Some(dependency) = self.dependency_at(origin, next_step)
+            && origin.is_request()
+            && self.service.dependency_spec(dependency).parallel
+        {
+            next_step += 1;
+            let is_optional = self.service.dependency_spec(dependency).optional;
+            for _ in 0..self.count_calls(id, dependency) {
+                self.start_call(id, dependency, is_optional);
             }
         }
-        if let Some(need) = self.dependency_at(origin, next).filter(|_| next == first) {
-            (next, left) = (next + 1, self.count_calls(id, need));
+
+        // If the loop found no parallel dependency, the step consists of the single one at `first`.
+        let is_sequential = next_step == first;
+        let mut calls_left = 0;
+        if is_sequential && let Some(dependency) = self.dependency_at(origin, first) {
+            next_step += 1;
+            calls_left = self.count_calls(id, dependency);
         }
+
         let job = self.state.jobs.get_mut(&id).expect("no call ends in the step that starts it");
-        (job.next_step, job.calls_left) = (next, left);
+        job.next_step = next_step;
+        job.calls_left = calls_left;
     }
 
-    /// Returns how many calls job `id` (a request or internal task) makes to the dependency at
-    /// index `need`.
-    fn count_calls(&mut self, id: u32, need: usize) -> u32 {
-        let (request, (name, settings)) =
-            (self.state.jobs[&id].request, &self.service.spec.needs.0[need]);
-        match request.origin {
-            WorkOrigin::RunningProbe(_) if self.service.spec.repairs.is_some() => {
-                u32::from(self.monitors_dependency(need))
+    /// Returns how many calls job `id` makes to a dependency. Probes, revalidations, lease renewals
+    /// and out-of-band access make one call to each dependency that concerns them, and none to the
+    /// others. For other jobs, the number is sampled from the configured mean.
+    fn count_calls(&mut self, id: u32, dependency: usize) -> u32 {
+        let request = self.state.jobs[&id].request;
+        let service = self.service;
+        let name = service.dependency_name(dependency);
+        let is_called_once = match request.origin {
+            WorkOrigin::RunningProbe(_) if service.spec.is_operator_team() => {
+                self.monitors_dependency(dependency)
             }
             WorkOrigin::RunningProbe(probe) => {
-                u32::from(self.probe_spec(probe).depends_on.contains(name))
+                self.probe_spec(probe).depends_on.iter().any(|checked| checked == name)
             }
-            WorkOrigin::CacheRevalidation => 1,
+            WorkOrigin::CacheRevalidation => true,
             WorkOrigin::LeaseRenewal => {
-                self.service.spec.lease.as_ref().is_some_and(|it| it.from == *name).into()
+                service.spec.lease.as_ref().is_some_and(|lease| lease.from == name)
             }
-            WorkOrigin::OutOfBand => u32::from(self.out_of_band() == Some(name)),
-            _ if settings.max_depth.is_some_and(|most| request.depth >= most) => 0,
-            origin => {
-                let (always, chance) = self.service.times(need, origin.kind()).split();
-                always + u32::from(self.with_probability(u64::from(chance)))
+            WorkOrigin::OutOfBand => self.out_of_band() == Some(name),
+            _ => return self.sample_call_count(request, dependency),
+        };
+        u32::from(is_called_once)
+    }
+
+    /// Samples the number of calls from its mean. For example, 2.5 gives two or three.
+    fn sample_call_count(&mut self, request: Request, dependency: usize) -> u32 {
+        if self.is_at_max_depth(request, dependency) {
+            return 0;
+        }
+        let (guaranteed, extra_ppm) = self.service.times(dependency, request.origin.kind()).split();
+        if self.with_probability(u64::from(extra_ppm)) { guaranteed + 1 } else { guaranteed }
+    }
+
+    /// Returns whether a request has reached the recursion limit of a dependency.
+    fn is_at_max_depth(&self, request: Request, dependency: usize) -> bool {
+        let max_depth = self.service.dependency_spec(dependency).max_depth;
+        max_depth.is_some_and(|max_depth| request.depth >= max_depth)
+    }
+
+    /// Handles the final result of a call. `last` is its last attempt.
+    pub(super) fn on_call_finished(&mut self, last: Attempt, result: Result<Answer, CallFailure>) {
+        let Some(job) = self.state.jobs.get_mut(&last.job) else { return };
+        job.calls_in_flight -= 1;
+        match result {
+            Ok(status) => {
+                job.worst_status = job.worst_status.max(status);
+                self.advance_job(last.job);
             }
+            Err(why) => self.on_call_failed(last, why),
         }
     }
 
-    /// Handles the final result of a call, after all its attempts.
-    pub(super) fn on_call_finished(&mut self, last: Attempt, result: Result<Answer, CallFailure>) {
-        let id = last.job;
-        let service = Address::Node(self.callee(last.dependency).first);
-        let Some(job) = self.state.jobs.get_mut(&id) else { return };
-        job.calls_in_flight -= 1;
-        let is_request = job.request.origin.is_request();
-        let is_within_depth = |need: &usize| {
-            self.service.need(*need).max_depth.is_none_or(|most| job.request.depth < most)
-        };
-        let fallback = self.service.fallback(last.dependency).filter(is_within_depth);
-        let answer = match (result, fallback) {
-            (Ok(answer), _) => answer,
-            (Err(_), Some(fallback)) if is_request => {
-                let to = Address::Node(self.callee(fallback).first);
-                self.out.trace(CallEvent::FellBack { from: service, to });
-                return self.start_call(id, fallback, last.is_optional);
-            }
-            (Err(_), _) if is_request && last.is_optional => {
-                self.out.trace(CallEvent::Skipped { service });
-                Answer::Less
-            }
-            (Err(why), _) => return self.complete_job(id, Err((last.dependency, why))),
-        };
-        job.worst_status = job.worst_status.max(answer);
-        self.advance_job(id);
+    /// Tries the dependency's fallback, or else skips the dependency if it is optional, or else
+    /// fails the job. An internal task always fails.
+    fn on_call_failed(&mut self, last: Attempt, why: CallFailure) {
+        let request = self.state.jobs[&last.job].request;
+        let is_request = request.origin.is_request();
+        let callee = self.callee_address(last.dependency);
+
+        if is_request
+            && let Some(fallback) = self.service.fallback(last.dependency)
+            && !self.is_at_max_depth(request, fallback)
+        {
+            self.out.trace(CallEvent::FellBack { from: callee, to: self.callee_address(fallback) });
+            // The fallback for an optional dependency is optional too.
+            let is_optional = last.is_optional || self.service.dependency_spec(fallback).optional;
+            return self.start_call(last.job, fallback, is_optional);
+        }
+
+        if is_request && last.is_optional {
+            self.out.trace(CallEvent::Skipped { service: callee });
+            let job = self.state.jobs.get_mut(&last.job).expect("the job is in progress");
+            // `Less` is a degraded response. Statuses are ordered from best to worst.
+            job.worst_status = job.worst_status.max(Answer::Less);
+            return self.advance_job(last.job);
+        }
+        self.complete_job(last.job, Err(FailedCall { dependency: last.dependency, why }));
     }
 }

@@ -1,22 +1,28 @@
-//! The end of attempts and jobs, whatever the reason.
+//! Ends attempts and jobs, and releases what they hold.
 //!
-//! In a run, only this file removes an attempt or a job. A response, a timeout, a cancellation and
-//! the end of the process therefore all release the same things:
+//! A *job* is an incoming request or an internal task, such as a health probe. An *attempt* is one
+//! try at a job's call to a dependency. In a run, only this file removes either. A response, a
+//! timeout, a cancellation and the end of the process therefore all release the same things:
 //!
 //! | Work | Releases |
 //! |---|---|
-//! | An attempt | Its timers, its connection or place in the pool's queue, and its permit |
+//! | An attempt | Its timers, its connection or place in the pool's queue, and its breaker permit |
 //! | A job | Its attempts and held connections |
 //! | A request | Its worker and its inbound connection |
 //!
-//! An internal task may also owe something, such as its next timer. `on_abandoned` lists what.
+//! Some internal tasks must also arm their next timer when they end. `on_abandoned` lists them.
+//!
+//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
+//!
+//! A *permit* is the circuit breaker's permission for one attempt, and goes back to it with the
+//! result. `Timer::Reply` is an attempt's timeout, and `Timer::Again` its retry delay.
 
 use std::mem;
 
 use super::Step;
 use super::state::{Attempt, Job, Stage, WorkOrigin};
 use crate::mechanisms::circuit_breaker::Ending;
-use crate::protocols::mesh::Timer;
+use crate::protocols::mesh::{Answer, Timer};
 use crate::sim::{ProbeKind, ProtocolEvent};
 
 /// An ID that no job has.
@@ -40,10 +46,12 @@ impl Step<'_> {
         let attempt = self.state.attempts.remove(&id)?;
         self.disarm_attempt(id, attempt, end);
         if let Some(instance) = attempt.sent_to() {
-            self.state.lines[attempt.dependency].balancer.finish_request(instance);
+            self.state.dependency_state_mut(attempt.dependency).balancer.finish_request(instance);
         }
-        // The connection goes to the next attempt at once, so the breaker must know the result
-        // first.
+
+        // Return the permit first: the connection passes to a waiting attempt at once, and the
+        // breaker must know this result before it decides on that attempt. The first branch only
+        // reproduces old recordings, which had the opposite order unless the attempt was cancelled.
         if self.out.has_rules_of_0_7() && end != AttemptEnd::Cancelled {
             self.end_use_of_pool(id, attempt, end);
             self.return_permit(attempt, end);
@@ -56,8 +64,10 @@ impl Step<'_> {
 
     /// Ends an attempt whose response its job no longer needs.
     ///
-    /// A breaker's trial runs on without the job. The half-open circuit rejects the job's parallel
-    /// calls, so it would otherwise have every trial cancelled, and never close.
+    /// The exception is the one trial request that a half-open circuit allows. It is detached from
+    /// its job and keeps running. While the trial is in flight, the circuit rejects the job's other
+    /// parallel calls, so the job fails. If that failure cancelled the trial, no trial would ever
+    /// finish, and the circuit would never close.
     pub(super) fn cancel_attempt(&mut self, id: u32) {
         let Some(attempt) = self.state.attempts.get_mut(&id) else { return };
         let is_trial = matches!(attempt.stage, Stage::Sent(permit) if permit.is_trial);
@@ -70,8 +80,12 @@ impl Step<'_> {
         }
     }
 
+    /// Cancels an attempt's timers. A timeout has already fired its `Timer::Reply`, and the
+    /// timers of a lost attempt are left to expire.
     fn disarm_attempt(&mut self, id: u32, attempt: Attempt, end: AttemptEnd) {
-        if self.service.need(attempt.dependency).hedge.is_some() && end != AttemptEnd::Lost {
+        if self.service.dependency_spec(attempt.dependency).hedge.is_some()
+            && end != AttemptEnd::Lost
+        {
             self.out.disarm(Timer::Hedge(id));
         }
         match end {
@@ -84,6 +98,7 @@ impl Step<'_> {
         }
     }
 
+    /// Tells the circuit breaker how an attempt ended, if the attempt was sent.
     fn return_permit(&mut self, attempt: Attempt, end: AttemptEnd) {
         let Stage::Sent(permit) = attempt.stage else { return };
         let ending = match end {
@@ -91,29 +106,33 @@ impl Step<'_> {
             AttemptEnd::Error | AttemptEnd::TimedOut => Ending::Failed,
             AttemptEnd::Cancelled | AttemptEnd::Lost => Ending::Abandoned,
         };
-        self.state.lines[attempt.dependency].breaker.finish(permit, ending, self.out.monotonic());
+        let breaker = &mut self.state.dependency_state_mut(attempt.dependency).breaker;
+        breaker.finish(permit, ending, self.out.monotonic());
     }
 
     /// Takes an attempt out of the pool's queue, or passes its connection on: to its job if that
     /// holds connections, and otherwise to the pool.
     fn end_use_of_pool(&mut self, id: u32, attempt: Attempt, end: AttemptEnd) {
-        let need = attempt.dependency;
+        let dependency = attempt.dependency;
         if !attempt.has_connection() {
-            return self.state.lines[need].waiting.retain(|waiting| *waiting != id);
+            self.state.dependency_state_mut(dependency).waiting.retain(|waiting| *waiting != id);
+            return;
         }
-        let is_held = end == AttemptEnd::Served && self.service.need(need).hold_connection;
+
+        let is_held =
+            end == AttemptEnd::Served && self.service.dependency_spec(dependency).hold_connection;
         if is_held && let Some(job) = self.state.jobs.get_mut(&attempt.job) {
-            job.held_connections.push(need);
+            job.held_connections.push(dependency);
         } else {
-            self.release_connection(need);
+            self.release_connection(dependency);
         }
     }
 
     /// Releases a connection and passes it to the next waiting attempt.
-    fn release_connection(&mut self, need: usize) {
-        let dependency = &mut self.state.lines[need];
-        dependency.connections_in_use -= 1;
-        if let Some(next) = dependency.waiting.pop_front() {
+    fn release_connection(&mut self, dependency: usize) {
+        let pool = self.state.dependency_state_mut(dependency);
+        pool.connections_in_use -= 1;
+        if let Some(next) = pool.waiting.pop_front() {
             self.connect(next);
         }
     }
@@ -121,11 +140,11 @@ impl Step<'_> {
     /// Removes a job, cancels its outstanding calls, and releases its connections.
     pub(super) fn end_job(&mut self, id: u32) -> Option<Job> {
         if self.state.jobs.get(&id)?.calls_in_flight > 0 {
-            // Jobs and attempts share one ID counter, so a job's attempts have higher IDs.
-            let own = self.state.attempts.range(id..).filter(|(_, attempt)| attempt.job == id);
+            let attempts: Vec<u32> =
+                self.state.attempts_of(id).map(|(attempt, _)| *attempt).collect();
             // Cancel the newest attempt first. In the other order, a cancelled attempt would pass
             // its connection to a newer one, which is about to be cancelled too.
-            for attempt in own.map(|(id, _)| *id).rev().collect::<Vec<_>>() {
+            for attempt in attempts.into_iter().rev() {
                 self.cancel_attempt(attempt);
             }
         }
@@ -143,13 +162,13 @@ impl Step<'_> {
 
     fn remove_job(&mut self, id: u32) -> Option<Job> {
         let job = self.state.jobs.remove(&id)?;
-        for need in &job.held_connections {
-            self.release_connection(*need);
+        for &dependency in &job.held_connections {
+            self.release_connection(dependency);
         }
         Some(job)
     }
 
-    /// Releases what a request that has been started holds besides its job.
+    /// Releases the inbound connection and the worker of a request that has been started.
     pub(super) fn release_request(&mut self, origin: WorkOrigin) {
         self.free_connection(origin);
         if origin.needs_worker() {
@@ -159,45 +178,50 @@ impl Step<'_> {
 
     /// Ends all work, because the process is stopped or restarted.
     pub(super) fn abandon_work(&mut self) {
-        if mem::take(&mut self.state.full) {
+        let was_overloaded = mem::take(&mut self.state.full);
+        if was_overloaded {
             self.out.note(ProtocolEvent::Relieved);
         }
+
         // Empty the queues first, so that nothing which is released starts other work.
-        for dependency in &mut self.state.lines {
-            dependency.waiting.clear();
+        for dependency_state in self.state.dependency_states_mut() {
+            dependency_state.waiting.clear();
         }
         for request in mem::take(&mut self.state.queue) {
             self.on_abandoned(request.origin);
         }
+
         while let Some(&id) = self.state.attempts.keys().next() {
             self.end_attempt(id, AttemptEnd::Lost);
         }
         while let Some(&id) = self.state.jobs.keys().next() {
-            let origin = self.end_job(id).expect("it was there just now").request.origin;
+            let origin = self.end_job(id).expect("the job is in progress").request.origin;
             self.release_request(origin);
             self.on_abandoned(origin);
         }
+
         self.state.connections.close_all();
         *self.running_probe(ProbeKind::Readiness) = None;
         *self.running_probe(ProbeKind::Liveness) = None;
         if !self.out.has_rules_of_0_7() {
-            self.forget_failures();
+            self.reset_breakers_and_budgets();
         }
     }
 
-    /// A new process starts with closed circuits and full retry budgets.
-    fn forget_failures(&mut self) {
-        for (need, dependency) in self.state.lines.iter_mut().enumerate() {
-            dependency.breaker = self.service.need(need).breaker();
-            dependency.retry = self.service.need(need).retry();
+    /// Closes all circuits and refills all retry budgets, as they are in a new process.
+    fn reset_breakers_and_budgets(&mut self) {
+        for (dependency, state) in self.state.dependency_states_mut().iter_mut().enumerate() {
+            let spec = self.service.dependency_spec(dependency);
+            state.breaker = spec.breaker();
+            state.retry = spec.retry();
         }
     }
 
-    /// Does what the result of some work would have done, if the work is dropped or cannot start.
+    /// Reschedules a recurring task that was dropped or could not start.
     pub(super) fn on_abandoned(&mut self, origin: WorkOrigin) {
         match origin {
-            // Only their results arm their timers again.
-            WorkOrigin::LeaseRenewal => self.on_renewal(false),
+            // These tasks have no periodic timer: each result schedules the next run.
+            WorkOrigin::LeaseRenewal => self.on_renewal(Answer::Failed),
             WorkOrigin::Repair | WorkOrigin::OutOfBand => self.try_tools_later(),
             // A caller has a timeout, a message has its visibility timeout, and probes and
             // revalidations have periodic timers. A command is tried only once.

@@ -12,10 +12,12 @@ use super::state::WorkOrigin;
 use crate::protocols::mesh::{Message, NeedSpec};
 use crate::sim::collections::SmallMap;
 use crate::sim::event_and_timer_text::AT_CONNECTION_LIMIT;
-use crate::sim::{Address, Instant, ProtocolEvent, Span};
+use crate::sim::{Address, Instant, Span};
 
 /// The default time after which a pool closes an idle connection, as in `HikariCP`.
 const IDLE_TIMEOUT: Span = Span::secs(600);
+/// An instance reports recovery once its open connections fall to this many tenths of the limit.
+const RECOVERED_TENTHS: u32 = 9;
 
 /// The inbound connections that are open at an instance, in use or idle.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -37,6 +39,25 @@ impl Connections {
         self.in_use = 0;
         self.idle.clear();
     }
+
+    fn open_count(&self) -> u32 {
+        self.in_use + self.idle_count()
+    }
+
+    fn close_expired(&mut self, now: Instant) {
+        for idle in self.idle.values_mut() {
+            while idle.front().is_some_and(|closes_at| *closes_at <= now) {
+                idle.pop_front();
+            }
+        }
+    }
+
+    /// Takes the most recently used idle connection of a caller. Returns whether there was one.
+    fn take_idle(&mut self, caller: Option<Address>) -> bool {
+        let Some(caller) = caller else { return false };
+        let Some(idle) = self.idle.get_mut(&caller) else { return false };
+        idle.pop_back().is_some()
+    }
 }
 
 impl<'a> Step<'a> {
@@ -44,45 +65,53 @@ impl<'a> Step<'a> {
     /// possible. Returns `false` if a new one would exceed `max_connections`.
     pub(super) fn accept_connection(&mut self, origin: WorkOrigin) -> bool {
         let Some(limit) = self.service.spec.max_connections else { return true };
-        if !self.state.is_counted(origin, self.service) {
+        if !self.state.uses_connection(origin, self.service) {
             return true;
         }
-        let (open, now) = (&mut self.state.connections, self.out.monotonic());
-        for idle in open.idle.values_mut() {
-            while idle.pop_front_if(|closes| *closes <= now).is_some() {}
+
+        let connections = &mut self.state.connections;
+        connections.close_expired(self.out.monotonic());
+        let is_reused = connections.take_idle(origin.instance());
+        let is_accepted = is_reused || connections.open_count() < limit;
+        if is_accepted {
+            connections.in_use += 1;
         }
-        let own = origin.instance().and_then(|caller| open.idle.get_mut(&caller));
-        let reuses = own.and_then(VecDeque::pop_back).is_some();
-        let has_room = open.in_use + open.idle_count() + u32::from(reuses) < limit;
-        let accepts = reuses || has_room;
-        open.in_use += u32::from(accepts);
-        if !accepts && !std::mem::replace(&mut open.is_exhausted, true) {
-            self.out.note(ProtocolEvent::Impaired { by: AT_CONNECTION_LIMIT });
-        } else if (open.in_use + open.idle_count()) * 10 <= limit * 9
-            && std::mem::take(&mut open.is_exhausted)
+
+        // Report the first rejection. Report recovery only somewhat below the limit, so that the
+        // reports do not alternate with every connection.
+        if !is_accepted && !connections.is_exhausted {
+            connections.is_exhausted = true;
+            self.report_impaired(AT_CONNECTION_LIMIT);
+        } else if connections.is_exhausted
+            && connections.open_count() * 10 <= limit * RECOVERED_TENTHS
         {
-            self.out.note(ProtocolEvent::Mended { by: AT_CONNECTION_LIMIT });
+            connections.is_exhausted = false;
+            self.report_recovered(AT_CONNECTION_LIMIT);
         }
-        accepts
+        is_accepted
     }
 
     /// Returns a finished request's connection to its caller's pool. External clients have no pool,
     /// so their connections are closed.
     pub(super) fn free_connection(&mut self, origin: WorkOrigin) {
-        if !self.state.is_counted(origin, self.service) {
+        if !self.state.uses_connection(origin, self.service) {
             return;
         }
         self.state.connections.in_use -= 1;
+
         let Some(caller) = origin.instance() else { return };
-        let Some(pool) = self.caller_dependency(caller) else { return };
+        let Some(spec) = self.caller_settings(caller) else { return };
         let idle = self.state.connections.idle.entry(caller).or_default();
-        if idle.len() < pool.pool as usize {
-            idle.push_back(self.out.monotonic() + pool.idle_timeout.unwrap_or(IDLE_TIMEOUT));
+        // The caller keeps at most as many idle connections as its pool holds.
+        if idle.len() < spec.pool as usize {
+            idle.push_back(self.out.monotonic() + spec.idle_timeout.unwrap_or(IDLE_TIMEOUT));
         }
     }
 
-    fn caller_dependency(&self, caller: Address) -> Option<&'a NeedSpec> {
-        self.mesh.layout.of(caller)?.spec.needs.get(&self.service.name)
+    /// Returns the settings with which `caller` calls this service.
+    fn caller_settings(&self, caller: Address) -> Option<&'a NeedSpec> {
+        let dependencies = &self.graph.service_of(caller)?.spec.needs;
+        dependencies.get(&self.service.name)
     }
 
     pub(super) fn close_idle_connections(&mut self, caller: Address) {
@@ -92,10 +121,13 @@ impl<'a> Step<'a> {
     /// Tells dependencies that this instance has closed its connections to them. Only dependencies
     /// that have a connection limit are told.
     pub(super) fn disconnect_from_dependencies(&mut self) {
-        for need in 0..self.service.needs.len() {
-            let callee = self.callee(need);
-            if callee.spec.max_connections.is_some() {
-                callee.copies().for_each(|copy| self.out.send(copy, Message::Leaving));
+        for dependency in 0..self.service.dependency_count() {
+            let callee = self.callee(dependency);
+            if callee.spec.max_connections.is_none() {
+                continue;
+            }
+            for instance in callee.instances() {
+                self.out.send(instance, Message::Leaving);
             }
         }
     }

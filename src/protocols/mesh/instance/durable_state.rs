@@ -17,7 +17,8 @@ pub enum DiskWrite {
     /// Records whether the disk holds a faulty software update, which crashes the instance at every
     /// start.
     BadUpdate(bool),
-    /// Records the state of replication, of a restore and of a release.
+    /// Records the instance's role in replication, the end time of any repair of its data, and
+    /// whether it has published or withdrawn its software update.
     Role(StoredRole),
 }
 
@@ -32,8 +33,12 @@ pub struct DiskContents {
 impl DiskContents {
     pub(in crate::protocols::mesh) fn apply(&mut self, write: DiskWrite) {
         match write {
-            DiskWrite::Add(message) => _ = self.messages.insert(message.id, message),
-            DiskWrite::Remove(id) => _ = self.messages.remove(&id),
+            DiskWrite::Add(message) => {
+                self.messages.insert(message.id, message);
+            }
+            DiskWrite::Remove(id) => {
+                self.messages.remove(&id);
+            }
             DiskWrite::BadUpdate(is_stored) => self.has_bad_update = is_stored,
             DiskWrite::Role(role) => self.role = role,
         }

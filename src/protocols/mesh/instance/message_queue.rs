@@ -3,6 +3,11 @@
 //! The queue stores a message on disk, responds to its producer, and delivers it when a consumer
 //! has room. A successful response acknowledges it. Otherwise it returns to the end of the queue
 //! when its visibility timeout expires, even if the consumer is still working on it.
+//!
+//! The consumers are the queue's dependencies. Each delivery runs as a *job*, which calls them just
+//! as a request would.
+//!
+//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem;
@@ -10,12 +15,11 @@ use std::mem;
 use super::Step;
 use super::durable_state::{DiskContents, DiskWrite};
 use super::state::{Request, WorkOrigin};
-use crate::protocols::mesh::{Answer, Kind, ResolvedService, Timer};
-use crate::sim::DecisionKind;
+use crate::protocols::mesh::{Answer, Kind, QueueSpec, ResolvedService, Timer};
 use crate::sim::event_and_timer_text::{
     BACKLOG, DEAD_LETTERS, EXPIRED_MESSAGES, FAILING_MESSAGES, REDELIVERING,
 };
-use crate::sim::{CallEvent, CallFailure, Instant, ProtocolEvent, Span};
+use crate::sim::{CallEvent, CallFailure, DecisionKind, Instant, Span};
 
 /// Delay before the queue retries a message that no consumer was available to receive.
 const POLL_INTERVAL: Span = Span::secs(1);
@@ -34,6 +38,7 @@ pub struct QueuedMessage {
     was_rejected: bool,
 }
 
+/// A message that has been delivered but not acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Delivery {
     message: QueuedMessage,
@@ -68,14 +73,18 @@ impl Backlog {
 
 /// Returns whether delivering `message` takes at most one call to a consumer, on average.
 fn is_one_call(queue: &ResolvedService, message: QueuedMessage) -> bool {
-    queue.call_order.iter().map(|need| queue.times(*need, message.kind).mean()).sum::<f64>() <= 1.0
+    let calls = queue.call_order.iter().map(|&consumer| queue.times(consumer, message.kind).mean());
+    calls.sum::<f64>() <= 1.0
 }
 
 impl Step<'_> {
+    /// Queues the messages that are on disk at boot, and starts delivering them.
     pub(super) fn recover_messages(&mut self, disk: Option<&DiskContents>) {
-        for message in disk.into_iter().flat_map(|stored| stored.messages.values()) {
-            self.state.backlog.waiting.push_back(*message);
-            self.state.backlog.last_id = message.id;
+        if let Some(disk) = disk {
+            for message in disk.messages.values() {
+                self.state.backlog.waiting.push_back(*message);
+                self.state.backlog.last_id = message.id;
+            }
         }
         self.deliver_messages();
     }
@@ -90,12 +99,17 @@ impl Step<'_> {
         if self.is_probe(request.origin) {
             return Answer::Whole;
         }
+
         let backlog = &mut self.state.backlog;
         backlog.last_id += 1;
-        let (id, enqueued_at) = (backlog.last_id, self.out.monotonic());
-        let (kind, depth) = (request.origin.kind(), request.depth);
-        let message =
-            QueuedMessage { id, kind, depth, enqueued_at, deliveries: 0, was_rejected: false };
+        let message = QueuedMessage {
+            id: backlog.last_id,
+            kind: request.origin.kind(),
+            depth: request.depth,
+            enqueued_at: self.out.monotonic(),
+            deliveries: 0,
+            was_rejected: false,
+        };
         backlog.waiting.push_back(message);
         self.out.save(DiskWrite::Add(message));
         self.out.trace(CallEvent::Enqueued { backlog: backlog.len() });
@@ -103,79 +117,99 @@ impl Step<'_> {
         Answer::Whole
     }
 
-    /// Returns the index of the first dependency that messages are delivered to.
-    fn first_consumer(&self) -> usize {
-        let mut order = self.service.call_order.iter().copied();
-        let called = order.find(|need| !self.service.need(*need).times.is_never());
-        if self.out.has_rules_of_0_7() { 0 } else { called.unwrap_or(0) }
-    }
-
-    /// Counts the workers that can take messages for the consumer at index `need`.
-    fn consumer_workers(&self, need: usize) -> u32 {
-        let balancer = &self.state.lines[need].balancer;
-        let settings = self.service.need(need);
-        let mut instances = balancer.ready();
-        if instances == 0 && !self.out.has_rules_of_0_7() {
-            // A panic threshold, a fallback or `optional` still lets messages pass.
-            instances = match (balancer.selectable(), self.service.fallback(need)) {
-                (0, Some(fallback)) => return self.consumer_workers(fallback),
-                (0, None) => usize::from(settings.optional),
-                (selectable, _) => selectable,
-            };
-        }
-        instances as u32 * self.state.lines[need].workers.unwrap_or(self.callee(need).spec.workers)
-    }
-
     /// Delivers waiting messages to the consumers, up to the limit on messages in flight.
     pub(super) fn deliver_messages(&mut self) {
         let Some(spec) = &self.service.spec.message_queue else { return };
-        let workers =
-            self.consumer_workers(self.first_consumer()).div_ceil(self.service.spec.copies.into());
-        let in_flight_limit = spec.max_in_flight.unwrap_or(workers + self.state.backlog.failed);
-        let now = self.out.monotonic();
-        let backlog = &self.state.backlog;
-        if let Some(oldest) =
-            backlog.waiting.front().filter(|it| now.since(it.enqueued_at) > spec.max_age)
-        {
-            let has_room = backlog.len() <= in_flight_limit.max(backlog.failed + workers);
-            self.report_impairment(if oldest.was_rejected && has_room {
-                FAILING_MESSAGES
-            } else {
-                BACKLOG
-            });
+        // By default, deliver one message for each worker of the first consumer, whose workers the
+        // queue's instances share equally. A failed delivery stays in flight until its visibility
+        // timeout but occupies no worker, so it does not count towards that limit.
+        let queue_instances = u32::from(self.service.spec.copies);
+        let workers = self.consumer_workers(self.first_consumer()).div_ceil(queue_instances);
+        let default_limit = workers + self.state.backlog.failed;
+        let in_flight_limit = spec.max_in_flight.unwrap_or(default_limit);
+        self.report_old_messages(spec, in_flight_limit.max(default_limit));
+
+        if !self.state.is_serving() || self.state.recovery.is_paused() {
+            return;
         }
-        while self.state.is_serving()
-            && !self.state.recovery.is_paused()
-            && self.state.backlog.in_flight.len() < in_flight_limit as usize
-            && let Some(message) = self.state.backlog.waiting.pop_front()
-        {
-            if spec.ttl.is_some_and(|ttl| now.since(message.enqueued_at) > ttl) {
-                self.out.save(DiskWrite::Remove(message.id));
-                self.out.trace(CallEvent::DeadLettered);
-                self.report_impairment(EXPIRED_MESSAGES);
-                continue;
+        while self.state.backlog.in_flight.len() < in_flight_limit as usize {
+            let Some(message) = self.state.backlog.waiting.pop_front() else { break };
+            let age = self.out.monotonic().since(message.enqueued_at);
+            if spec.ttl.is_some_and(|ttl| age > ttl) {
+                self.dead_letter(message.id, EXPIRED_MESSAGES);
+            } else {
+                self.start_delivery(message, spec.visibility_timeout);
             }
-            let origin = WorkOrigin::QueueDelivery(message.id, message.kind);
-            let job = self.create_job(Request { origin, deadline: None, depth: message.depth });
-            let delivery = Delivery {
-                message,
-                job,
-                is_received: true,
-                has_failed: false,
-                was_attempted: false,
-            };
-            self.state.backlog.in_flight.insert(message.id, delivery);
-            // Start the delivery from a zero-delay timer. If it started here and finished at once,
-            // it would call `deliver_messages` recursively.
-            self.arm(Timer::Deliver(job), Span::ZERO);
-            self.arm(
-                Timer::VisibilityTimeout(message.id),
-                spec.visibility_timeout + Span::micros(1),
-            );
         }
     }
 
-    /// Records which message a call carries, because the call itself does not say.
+    /// Returns the index of the first dependency that messages are delivered to, skipping any that
+    /// is configured with zero calls per request.
+    fn first_consumer(&self) -> usize {
+        if self.out.has_rules_of_0_7() {
+            return 0;
+        }
+        let mut call_order = self.service.call_order.iter().copied();
+        call_order
+            .find(|&dependency| !self.service.dependency_spec(dependency).times.is_never())
+            .unwrap_or(0)
+    }
+
+    /// Counts the workers that can take messages for the dependency at index `consumer`.
+    fn consumer_workers(&self, consumer: usize) -> u32 {
+        let state = self.state.dependency_state(consumer);
+        let workers_per_instance = state.workers.unwrap_or(self.callee(consumer).spec.workers);
+        let healthy = state.balancer.ready() as u32;
+        if healthy > 0 || self.out.has_rules_of_0_7() {
+            return healthy * workers_per_instance;
+        }
+
+        // No instance is healthy, but a panic threshold, a fallback or `optional` still lets
+        // messages pass.
+        let selectable = state.balancer.selectable() as u32;
+        if selectable > 0 {
+            selectable * workers_per_instance
+        } else if let Some(fallback) = self.service.fallback(consumer) {
+            self.consumer_workers(fallback)
+        } else if self.service.dependency_spec(consumer).optional {
+            workers_per_instance
+        } else {
+            0
+        }
+    }
+
+    /// Reports a problem if the next message has waited longer than `max_age`. `capacity` is the
+    /// number of messages that the consumers could take at once.
+    fn report_old_messages(&mut self, spec: &QueueSpec, capacity: u32) {
+        let backlog = &self.state.backlog;
+        let Some(next) = backlog.waiting.front() else { return };
+        if self.out.monotonic().since(next.enqueued_at) <= spec.max_age {
+            return;
+        }
+        // If the consumers have room for every message, a rejected one is old because it keeps
+        // failing, and not because of a backlog.
+        let consumers_keep_up = backlog.len() <= capacity;
+        let problem =
+            if next.was_rejected && consumers_keep_up { FAILING_MESSAGES } else { BACKLOG };
+        self.report_queue_problem(problem);
+    }
+
+    fn start_delivery(&mut self, message: QueuedMessage, visibility_timeout: Span) {
+        let origin = WorkOrigin::QueueDelivery(message.id, message.kind);
+        let job = self.create_job(Request { origin, deadline: None, depth: message.depth });
+        let delivery =
+            Delivery { message, job, is_received: true, has_failed: false, was_attempted: false };
+        self.state.backlog.in_flight.insert(message.id, delivery);
+
+        // Start the delivery from a zero-delay timer. If it started here and finished at once, it
+        // would call `deliver_messages` recursively.
+        self.arm(Timer::Deliver(job), Span::ZERO);
+        // The delivery's call also times out after `visibility_timeout`. The extra microsecond
+        // makes this timer the later of the two.
+        self.arm(Timer::VisibilityTimeout(message.id), visibility_timeout + Span::micros(1));
+    }
+
+    /// Records in the trace which message a call carries, because the call itself does not say.
     pub(super) fn report_delivery(&mut self, id: u64, call: u32) {
         if let Some(&Delivery { message, job, .. }) = self.state.backlog.in_flight.get(&id) {
             self.out.decide(DecisionKind::Delivers {
@@ -190,13 +224,15 @@ impl Step<'_> {
     /// Records that a request has been served, if it was a queue's message.
     pub(super) fn report_processed(&mut self, origin: WorkOrigin) {
         if let WorkOrigin::Instance(queue, call, _) = origin
-            && self.mesh.layout.of(queue).is_some_and(|it| it.spec.message_queue.is_some())
+            && let Some(sender) = self.graph.service_of(queue)
+            && sender.spec.message_queue.is_some()
         {
             self.out.decide(DecisionKind::Processes { queue, call });
         }
     }
 
-    /// Records the failure of one attempt to deliver message `id`.
+    /// Records the failure of one attempt to deliver message `id`. An error or a timeout means that
+    /// a consumer may have received it.
     pub(super) fn on_delivery_attempt_failed(&mut self, id: u64, why: CallFailure) {
         if let Some(delivery) = self.state.backlog.in_flight.get_mut(&id)
             && !self.out.has_rules_of_0_7()
@@ -210,80 +246,91 @@ impl Step<'_> {
     pub(super) fn on_delivery_result(&mut self, id: u64, failure: Option<CallFailure>) {
         let backlog = &mut self.state.backlog;
         let Some(delivery) = backlog.in_flight.get_mut(&id) else { return };
-        match failure {
-            Some(CallFailure::Timeout | CallFailure::Deadline) => {}
-            // The consumer was down or full. A real consumer would not have pulled the message, so
-            // mark it as not received and retry soon. This holds only for a delivery of one call:
-            // with several calls, another one may have received the message.
-            Some(why)
-                if why != CallFailure::Error
-                    && !delivery.was_attempted
-                    && is_one_call(self.service, delivery.message) =>
-            {
-                delivery.is_received = false;
-                self.arm(Timer::VisibilityTimeout(id), POLL_INTERVAL);
-            }
-            Some(_) => {
-                delivery.has_failed = true;
-                backlog.failed += 1;
-                self.deliver_messages();
-            }
-            None => {
-                let message = delivery.message;
-                backlog.in_flight.remove(&id);
-                let age = self.out.monotonic().since(message.enqueued_at);
-                self.out.trace(CallEvent::Acknowledged { backlog: backlog.len(), age });
-                self.out.disarm(Timer::VisibilityTimeout(id));
-                self.out.save(DiskWrite::Remove(id));
-                self.deliver_messages();
-                self.report_recovery();
-            }
+        let message = delivery.message;
+        let Some(why) = failure else { return self.acknowledge(message) };
+        if matches!(why, CallFailure::Timeout | CallFailure::Deadline) {
+            // The message returns to the queue when its visibility timeout expires.
+            return;
         }
+
+        // If the consumer was down or full, a real one would not have pulled the message. Mark it
+        // as not received, and shorten its visibility timeout in order to retry soon. This holds
+        // only for a delivery of one call: with several calls, another one may have received the
+        // message.
+        let was_unavailable = why != CallFailure::Error && !delivery.was_attempted;
+        if was_unavailable && is_one_call(self.service, message) {
+            delivery.is_received = false;
+            return self.arm(Timer::VisibilityTimeout(id), POLL_INTERVAL);
+        }
+
+        delivery.has_failed = true;
+        backlog.failed += 1;
+        self.deliver_messages();
+    }
+
+    /// Deletes a message that the consumers have processed.
+    fn acknowledge(&mut self, message: QueuedMessage) {
+        self.state.backlog.in_flight.remove(&message.id);
+        let age = self.out.monotonic().since(message.enqueued_at);
+        self.out.trace(CallEvent::Acknowledged { backlog: self.state.backlog.len(), age });
+        self.out.disarm(Timer::VisibilityTimeout(message.id));
+        self.out.save(DiskWrite::Remove(message.id));
+
+        self.deliver_messages();
+        self.report_if_caught_up();
     }
 
     /// Returns an unacknowledged message to the queue, or dead-letters it.
     pub(super) fn make_visible(&mut self, id: u64) {
         let Some(spec) = &self.service.spec.message_queue else { return };
-        let Some(Delivery { mut message, job, is_received, has_failed, .. }) =
-            self.state.backlog.in_flight.remove(&id)
-        else {
-            return;
-        };
-        self.end_job(job);
-        self.state.backlog.failed -= u32::from(has_failed);
-        message.deliveries = message.deliveries.saturating_add(is_received.into());
-        message.was_rejected = has_failed;
-        if !is_received {
+        let Some(delivery) = self.state.backlog.in_flight.remove(&id) else { return };
+        self.end_job(delivery.job);
+        if delivery.has_failed {
+            self.state.backlog.failed -= 1;
+        }
+
+        let mut message = QueuedMessage { was_rejected: delivery.has_failed, ..delivery.message };
+        // A message that no consumer received keeps its place, and its delivery is not counted.
+        if !delivery.is_received {
             self.state.backlog.waiting.push_front(message);
-        } else if spec.max_deliveries.is_some_and(|most| message.deliveries >= most) {
-            self.out.save(DiskWrite::Remove(id));
-            self.out.trace(CallEvent::DeadLettered);
-            self.report_impairment(DEAD_LETTERS);
+            return self.deliver_messages();
+        }
+
+        message.deliveries = message.deliveries.saturating_add(1);
+        if spec.max_deliveries.is_some_and(|max| message.deliveries >= max) {
+            self.dead_letter(id, DEAD_LETTERS);
         } else {
             self.state.backlog.waiting.push_back(message);
             self.out.trace(CallEvent::Requeued);
-            self.report_impairment(REDELIVERING);
+            self.report_queue_problem(REDELIVERING);
         }
         self.deliver_messages();
     }
 
-    fn report_impairment(&mut self, by: &'static str) {
-        if !self.state.backlog.reported_problems.contains(&by) {
-            self.state.backlog.reported_problems.push(by);
-            self.out.note(ProtocolEvent::Impaired { by });
+    /// Deletes a message that will not be delivered again, and reports `problem` as the reason.
+    fn dead_letter(&mut self, id: u64, problem: &'static str) {
+        self.out.save(DiskWrite::Remove(id));
+        self.out.trace(CallEvent::DeadLettered);
+        self.report_queue_problem(problem);
+    }
+
+    fn report_queue_problem(&mut self, problem: &'static str) {
+        if !self.state.backlog.reported_problems.contains(&problem) {
+            self.state.backlog.reported_problems.push(problem);
+            self.report_impaired(problem);
         }
     }
 
     /// Reports in the trace that the message queue has caught up, if no message is waiting or being
     /// redelivered.
-    fn report_recovery(&mut self) {
+    fn report_if_caught_up(&mut self) {
         let backlog = &mut self.state.backlog;
         if !backlog.reported_problems.is_empty()
             && backlog.waiting.is_empty()
-            && backlog.in_flight.values().all(|it| it.message.deliveries == 0)
+            && backlog.in_flight.values().all(|delivery| delivery.message.deliveries == 0)
         {
-            for by in mem::take(&mut backlog.reported_problems) {
-                self.out.note(ProtocolEvent::Mended { by });
+            for problem in mem::take(&mut backlog.reported_problems) {
+                self.report_recovered(problem);
             }
         }
     }

@@ -1,5 +1,15 @@
 //! The behaviour of one service instance. `Step` handles one event, and each submodule implements
 //! one feature, such as caching or autoscaling.
+//!
+//! The submodules share these terms:
+//!
+//! - A *job* is a piece of work in progress: an incoming request, or an internal task such as a
+//!   health probe or a lease renewal. Its `WorkOrigin` says which.
+//! - A job makes *calls* to the service's dependencies. A `dependency: usize` is an index into the
+//!   service's list of them.
+//! - A call consists of one *attempt*, plus one for each retry or hedged request.
+//!
+//! `has_rules_of_0_7` is set if the run must match a recording made by release 0.7.0 or earlier.
 
 mod admin_commands;
 mod autoscaler;
@@ -23,21 +33,24 @@ use durable_state::DiskContents;
 use state::{Request, State, WorkOrigin};
 
 use super::message::Message;
-use super::resolved_graph::{Kind, ResolvedService};
+use super::resolved_graph::{Kind, ResolvedService, ServiceGraph};
 use super::{Mesh, Timer};
-use crate::sim::{Address, CallId, Event, Outbox, ProbeKind, Span};
+use crate::sim::{Address, CallId, Event, Op, Outbox, ProbeKind, ProtocolEvent, Span};
 
-/// Each process of an instance numbers its calls from another multiple of this, so that a response
-/// to the previous process cannot answer a new call.
+/// After each crash, an instance numbers its calls from the next multiple of this, so that a
+/// response to the previous process cannot match a new call.
 const IDS_PER_PROCESS: u32 = 10_000_000;
-/// Number of processes after which the numbers repeat. The last one can still run for long.
+/// Number of crashes after which an instance's IDs start from zero again. The highest starting ID
+/// is then about 3 billion, well below `u32::MAX`.
 const PROCESSES_MAX: u32 = 300;
 
 /// The context for handling one event.
 pub(super) struct Step<'a> {
-    pub mesh: &'a Mesh,
+    pub graph: &'a ServiceGraph,
+    /// The service that this instance belongs to.
     pub service: &'a ResolvedService,
     pub state: &'a mut State,
+    /// Collects the step's effects: messages, timers, disk writes and trace events.
     pub out: &'a mut Outbox<Mesh>,
 }
 
@@ -46,30 +59,44 @@ impl<'a> Step<'a> {
     /// and has a full cache. After a restart, it goes through its start-up delay and has an empty
     /// cache.
     pub fn boot(&mut self, disk: Option<&DiskContents>) {
+        // The incarnation grows with each crash, so each process gets its own range of IDs.
         self.state.serial = self.out.incarnation() % PROCESSES_MAX * IDS_PER_PROCESS;
-        for dependency in &mut self.state.lines {
-            dependency.breaker.has_rules_of_0_7 = self.out.has_rules_of_0_7();
+        for dependency_state in self.state.dependency_states_mut() {
+            dependency_state.breaker.has_rules_of_0_7 = self.out.has_rules_of_0_7();
         }
-        let (check, is_restart) = (&self.service.spec.check, self.out.monotonic().0 > 0);
-        if !self.service.callers.is_empty() || self.service.spec.repairs.is_some() {
-            self.out.arm(Timer::Beat, Span::ZERO..=check.every);
+
+        let spec = &self.service.spec;
+        // Run health checks only if something uses the result: callers route by it, and for a team
+        // of operators it is their monitoring.
+        if !self.service.callers.is_empty() || spec.is_operator_team() {
+            // Run the first health check at a random time within one interval.
+            self.out.arm(Timer::Beat, Span::ZERO..=spec.check.every);
         }
-        if let Some(order) = &self.service.spec.command {
-            self.arm_unless_past(Timer::Order, order.at);
+        if let Some(command) = &spec.command {
+            self.arm_unless_past(Timer::Order, command.at);
         }
-        for need in 0..self.service.needs.len() {
-            let callee = self.callee(need);
-            for copy in callee.copies() {
-                let within = callee.spec.check.within() + callee.spec.check.every;
-                self.out.arm(Timer::Silence { need, copy }, within..=within);
-            }
-        }
+        self.await_first_health_reports();
+
+        let is_restart = self.out.monotonic().0 > 0;
         self.boot_cache(is_restart);
         self.boot_autoscaler();
         self.boot_process(is_restart);
         self.boot_crash_loop(disk);
         self.recover_messages(disk);
         self.boot_recovery(is_restart, disk);
+    }
+
+    /// Starts a timeout for the first health report from each instance of each dependency. It
+    /// allows one extra interval, because an instance's first check may run that late.
+    fn await_first_health_reports(&mut self) {
+        for dependency in 0..self.service.dependency_count() {
+            let callee = self.callee(dependency);
+            // `within` is the silence that callers tolerate, and `every` the check interval.
+            let timeout = callee.spec.check.within() + callee.spec.check.every;
+            for instance in callee.instances() {
+                self.arm(Timer::Silence { need: dependency, copy: instance }, timeout);
+            }
+        }
     }
 
     #[expect(clippy::needless_pass_by_value, reason = "the step consumes its event")]
@@ -79,47 +106,51 @@ impl<'a> Step<'a> {
         }
         self.meter_load();
         match event {
-            Event::Deliver { from, msg } => match msg {
-                Message::Ask { call, kind } => {
-                    self.on_request(WorkOrigin::Instance(from, call, kind).into());
-                }
-                Message::BoundedRequest { call, kind, deadline, depth } => {
-                    self.on_request(Request {
-                        origin: WorkOrigin::Instance(from, call, kind),
-                        deadline,
-                        depth,
-                    });
-                }
-                Message::Probe { call } => {
-                    self.on_request(WorkOrigin::IncomingProbe(from, call).into());
-                }
-                Message::Answer { call, with } if self.state.check == Some(call) => {
-                    self.on_probe_response(call, with);
-                }
-                Message::Answer { call, with } => self.on_response(from, call, with),
-                Message::Well => self.on_healthy_report(from),
-                Message::Leaving => self.on_instance_shutdown(from),
-                Message::Load { busy, is_active } => self.record_load(from, busy, is_active),
-                Message::May { call, part, copies } => {
-                    self.on_approval_request(from, call, part, copies);
-                }
-                Message::Stop { confirm } => self.stop(from, confirm),
-                Message::Start => self.start(),
-                Message::Control(message) => self.on_control(from, message),
-            },
-            // A monitor's key encodes neither a kind nor a deadline.
-            Event::Request { call: call @ CallId { client: Address::Monitor(_), .. }, .. }
-                if !self.out.has_rules_of_0_7() =>
-            {
-                self.on_request(WorkOrigin::User(call, Kind::default()).into());
-            }
-            Event::Request { call, op } => {
-                let origin = WorkOrigin::User(call, Kind::of(op));
-                self.on_request(Request { origin, deadline: op.deadline(), depth: 0 });
-            }
+            Event::Deliver { from, msg } => self.on_message(from, msg),
+            Event::Request { call, op } => self.on_client_request(call, op),
             Event::Timeout(timer) => self.on_timer(timer),
             Event::Saved(_) => {}
         }
+    }
+
+    fn on_message(&mut self, from: Address, message: Message) {
+        match message {
+            Message::Ask { call, kind } => {
+                self.on_request(WorkOrigin::Instance(from, call, kind).into());
+            }
+            Message::BoundedRequest { call, kind, deadline, depth } => {
+                let origin = WorkOrigin::Instance(from, call, kind);
+                self.on_request(Request { origin, deadline, depth });
+            }
+            Message::Probe { call } => {
+                self.on_request(WorkOrigin::IncomingProbe(from, call).into());
+            }
+            // The response to the request that this instance's health check sent to itself.
+            Message::Answer { call, with: status } if self.state.check == Some(call) => {
+                self.on_probe_response(call, status);
+            }
+            Message::Answer { call, with: status } => self.on_response(from, call, status),
+            Message::Well => self.on_healthy_report(from),
+            Message::Leaving => self.on_instance_shutdown(from),
+            Message::Load { busy, is_active } => self.record_load(from, busy, is_active),
+            Message::May { call, part: service, copies: instances } => {
+                self.on_approval_request(from, call, service, instances);
+            }
+            Message::Stop { confirm } => self.on_stop_command(from, confirm),
+            Message::Start => self.undo_stop_command(),
+            Message::Control(message) => self.on_control(from, message),
+        }
+    }
+
+    /// Handles a request from a user or a monitor. Clients send key-value operations (`Op`). A
+    /// user's operation encodes the request's type and deadline. A monitor's encodes neither,
+    /// although old recordings decoded it like a user's.
+    fn on_client_request(&mut self, call: CallId, op: Op) {
+        if matches!(call.client, Address::Monitor(_)) && !self.out.has_rules_of_0_7() {
+            return self.on_request(WorkOrigin::User(call, Kind::default()).into());
+        }
+        let origin = WorkOrigin::User(call, Kind::of(op));
+        self.on_request(Request { origin, deadline: op.deadline(), depth: 0 });
     }
 
     fn on_timer(&mut self, timer: Timer) {
@@ -131,7 +162,9 @@ impl<'a> Step<'a> {
             Timer::Beat => self.start_probe(ProbeKind::Readiness),
             Timer::Liveness => self.start_probe(ProbeKind::Liveness),
             Timer::ProbeTimeout(probe) => self.abort_probe(probe),
-            Timer::Silence { need, copy } => self.on_health_reports_missed(need, copy),
+            Timer::Silence { need: dependency, copy: instance } => {
+                self.on_health_reports_missed(dependency, instance);
+            }
             Timer::Renew => self.revalidate_cache(),
             Timer::Launch => self.launch(),
             Timer::Ready => self.finish_starting(),
@@ -140,16 +173,21 @@ impl<'a> Step<'a> {
             Timer::PublishLoad => self.publish_load(),
             Timer::Scale => self.scale(),
             Timer::Order => self.start_internal_job(WorkOrigin::AdminCommand),
-            Timer::Undo => self.start(),
+            Timer::Undo => self.undo_stop_command(),
             Timer::Tools => self.try_repair_tools(),
             Timer::Hands => self.repair(),
             Timer::Recovery(timer) => self.on_recovery_timer(timer),
         }
     }
 
-    /// Returns the service that the dependency at index `need` refers to.
-    fn callee(&self, need: usize) -> &'a ResolvedService {
-        &self.mesh.layout.parts[self.service.needs[need]]
+    /// Returns the service that a dependency refers to.
+    fn callee(&self, dependency: usize) -> &'a ResolvedService {
+        &self.graph.parts[self.service.needs[dependency]]
+    }
+
+    /// Returns the address by which the trace names a dependency: that of its first instance.
+    fn callee_address(&self, dependency: usize) -> Address {
+        Address::Node(self.callee(dependency).first)
     }
 
     /// Allocates a unique ID for a job (a request or task in progress) or a call attempt.
@@ -163,20 +201,35 @@ impl<'a> Step<'a> {
     /// Returns `true` with a probability of `ppm` parts per million.
     fn with_probability(&mut self, ppm: u64) -> bool {
         match ppm {
+            // A certain result uses up no random number.
             0 => false,
             1_000_000.. => true,
             _ => self.out.draw(&(1..=1_000_000)) <= ppm,
         }
     }
 
-    /// Arms a timer for a time since the start of the run, unless the instance was down then.
+    /// Arms a timer for a time since the start of the run, unless that time has passed.
     fn arm_unless_past(&mut self, timer: Timer, at: Span) {
         if let Some(wait) = at.0.checked_sub(self.out.monotonic().0) {
             self.arm(timer, Span(wait));
         }
     }
 
-    fn arm(&mut self, timer: Timer, after: Span) {
+    pub fn arm(&mut self, timer: Timer, after: Span) {
         self.out.arm(timer, after..=after);
+    }
+
+    fn schedule_health_check_now(&mut self) {
+        self.arm(Timer::Beat, Span::ZERO);
+    }
+
+    /// Records in the trace that an abnormal condition, such as a cold cache, has begun.
+    pub fn report_impaired(&mut self, condition: &'static str) {
+        self.out.note(ProtocolEvent::Impaired { by: condition });
+    }
+
+    /// Records in the trace that an abnormal condition has ended.
+    pub fn report_recovered(&mut self, condition: &'static str) {
+        self.out.note(ProtocolEvent::Mended { by: condition });
     }
 }

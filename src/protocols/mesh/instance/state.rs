@@ -1,4 +1,7 @@
 //! The state of one service instance: active and queued requests, outbound calls and dependencies.
+//!
+//! A `Request` that has started becomes a `Job`. The job calls the service's dependencies, and each
+//! try at such a call is an `Attempt`.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -131,14 +134,13 @@ pub struct Job {
 
 impl Job {
     pub fn new(request: Request) -> Job {
-        let (worst_status, held_connections) = (Answer::Whole, Vec::new());
         Job {
             request,
             next_step: 0,
             calls_left: 0,
             calls_in_flight: 0,
-            worst_status,
-            held_connections,
+            worst_status: Answer::Whole,
+            held_connections: Vec::new(),
             held_before_step: 0,
         }
     }
@@ -146,11 +148,20 @@ impl Job {
     /// Gives up a connection to `dependency` that the current step holds. Returns whether it had
     /// one.
     pub fn take_held_connection(&mut self, dependency: usize) -> bool {
-        let of_step = &self.held_connections[self.held_before_step..];
-        let Some(place) = of_step.iter().position(|held| *held == dependency) else { return false };
-        self.held_connections.remove(self.held_before_step + place);
+        let held_in_step = &self.held_connections[self.held_before_step..];
+        let Some(index) = held_in_step.iter().position(|held| *held == dependency) else {
+            return false;
+        };
+        self.held_connections.remove(self.held_before_step + index);
         true
     }
+}
+
+/// The call that made a job fail.
+#[derive(Clone, Copy)]
+pub(super) struct FailedCall {
+    pub dependency: usize,
+    pub why: CallFailure,
 }
 
 /// One attempt at a call to a dependency.
@@ -183,9 +194,8 @@ pub(crate) enum Stage {
     /// It waits for its retry delay, or for a connection.
     Waiting,
     /// It cannot be sent, and is about to fail.
-    Rejected {
-        has_connection: bool,
-    },
+    Rejected { has_connection: bool },
+    /// It is in flight, with the circuit breaker's permission.
     Sent(Permit),
 }
 
@@ -204,6 +214,7 @@ impl Attempt {
     /// Returns the failure to report if this call attempt times out in its current state.
     pub const fn timeout_reason(self) -> CallFailure {
         match self.stage {
+            // The attempt never got a connection.
             Stage::Waiting => CallFailure::PoolTimeout,
             Stage::Rejected { .. } | Stage::Sent(_) => self.expiry_failure,
         }
@@ -229,13 +240,13 @@ pub struct DependencyState {
 impl DependencyState {
     /// Creates the state with all connections free. The caller's address `me` offsets the load
     /// balancer, so that callers start at different instances.
-    pub fn new(me: Address, part: &ResolvedService, need: &NeedSpec) -> DependencyState {
+    pub fn new(me: Address, callee: &ResolvedService, spec: &NeedSpec) -> DependencyState {
         DependencyState {
-            balancer: part.load_balancer().from(me.index() as u64),
+            balancer: callee.load_balancer().from(me.index() as u64),
             connections_in_use: 0,
             waiting: VecDeque::new(),
-            retry: need.retry(),
-            breaker: need.breaker(),
+            retry: spec.retry(),
+            breaker: spec.breaker(),
             workers: None,
         }
     }
@@ -293,10 +304,10 @@ pub struct State {
 }
 
 impl State {
-    pub(crate) fn new(me: Address, part: &ResolvedService, layout: &ServiceGraph) -> State {
-        let line = |(need, callee): (usize, &usize)| {
-            DependencyState::new(me, &layout.parts[*callee], part.need(need))
-        };
+    pub(crate) fn new(me: Address, service: &ResolvedService, graph: &ServiceGraph) -> State {
+        let dependencies = service.needs.iter().enumerate().map(|(dependency, &callee)| {
+            DependencyState::new(me, &graph.parts[callee], service.dependency_spec(dependency))
+        });
         State {
             me,
             serial: 0,
@@ -304,7 +315,7 @@ impl State {
             queue: VecDeque::new(),
             jobs: BTreeMap::new(),
             attempts: BTreeMap::new(),
-            lines: part.needs.iter().enumerate().map(line).collect(),
+            lines: dependencies.collect(),
             full: false,
             check: None,
             kept: CacheState::default(),
@@ -325,36 +336,47 @@ impl State {
         self.phase == Phase::Running && !self.stopped && !self.recovery.is_in_crash_loop()
     }
 
-    /// Returns whether a request comes from this instance's own health check.
+    /// Returns whether a request comes from this instance's own health check. A service that
+    /// depends on itself also sends itself ordinary requests, so the result is always `false` for
+    /// such a service.
     pub(crate) fn is_own_request(&self, origin: WorkOrigin, service: &ResolvedService) -> bool {
         origin.instance() == Some(self.me) && !service.callers.contains(&self.me)
     }
 
-    /// Returns whether a request counts towards `max_connections`. The health check's does not, or
-    /// the callers' idle connections could keep the instance out of rotation.
-    pub(crate) fn is_counted(&self, origin: WorkOrigin, service: &ResolvedService) -> bool {
+    /// Returns whether a request counts towards `max_connections`. The health check's request is
+    /// exempt. Otherwise the callers' idle connections could fill the limit, fail every check, and
+    /// so keep the instance out of rotation.
+    pub(crate) fn uses_connection(&self, origin: WorkOrigin, service: &ResolvedService) -> bool {
         service.spec.max_connections.is_some()
             && origin.has_caller()
             && !self.is_own_request(origin, service)
     }
 
-    pub(crate) fn workers(&self, part: &ResolvedService) -> u32 {
-        self.recovery.workers.unwrap_or(part.spec.workers)
+    /// Returns the instance's number of workers, which operators may have changed.
+    pub(crate) fn workers(&self, service: &ResolvedService) -> u32 {
+        self.recovery.workers.unwrap_or(service.spec.workers)
     }
 
-    /// Drops all active and queued work, and reports nothing. This is for programs that step an
-    /// instance themselves: the simulator also re-arms the timers that depend on that work.
+    /// Lists a job's attempts with their IDs, oldest first.
+    pub(super) fn attempts_of(&self, job: u32) -> impl Iterator<Item = (&u32, &Attempt)> {
+        // Jobs and attempts share one ID counter, so a job's attempts have higher IDs.
+        self.attempts.range(job..).filter(move |(_, attempt)| attempt.job == job)
+    }
+
+    /// Drops all active and queued work, and reports nothing. This is for library users that drive
+    /// an instance themselves. The simulator uses `Step::abandon_work`, which also re-arms the
+    /// timers of recurring tasks.
     pub fn drop_work(&mut self) {
         for attempt in std::mem::take(&mut self.attempts).into_values() {
             if let Stage::Sent(permit) = attempt.stage {
-                let dependency = &mut self.lines[attempt.dependency];
-                dependency.balancer.finish_request(permit.node);
-                dependency.breaker.finish(permit, Ending::Abandoned, Instant::ZERO);
+                let dependency_state = self.dependency_state_mut(attempt.dependency);
+                dependency_state.balancer.finish_request(permit.node);
+                dependency_state.breaker.finish(permit, Ending::Abandoned, Instant::ZERO);
             }
         }
-        for dependency in &mut self.lines {
-            dependency.connections_in_use = 0;
-            dependency.waiting.clear();
+        for dependency_state in self.dependency_states_mut() {
+            dependency_state.connections_in_use = 0;
+            dependency_state.waiting.clear();
         }
         self.busy = 0;
         self.full = false;

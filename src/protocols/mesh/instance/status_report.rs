@@ -1,72 +1,112 @@
 //! Builds a service instance's status summary, utilisation figures and detailed report, for display
 //! in the UI.
 
-use super::state::{DependencyState, Phase, State};
-use crate::protocols::mesh::{Mesh, ResolvedService};
+use super::state::{Phase, State};
+use crate::protocols::mesh::{ResolvedService, ServiceGraph};
 use crate::sim::{NodeStatus, Pool, Report, Role, Utilisation};
 
-pub(crate) fn node_status(s: &State) -> NodeStatus {
-    NodeStatus { role: Role::Member, length: u64::from(s.busy), ..NodeStatus::default() }
+/// Returns the status summary. All protocols share `NodeStatus`, and a service puts its number of
+/// busy workers in the generic `length` field.
+pub(crate) fn node_status(state: &State) -> NodeStatus {
+    NodeStatus { role: Role::Member, length: u64::from(state.busy), ..NodeStatus::default() }
 }
 
-pub(crate) fn utilisation(part: &ResolvedService, s: &State) -> Utilisation {
-    let pool = |(line, index): (&DependencyState, usize)| Pool {
-        taken: (u64::from(line.connections_in_use), u64::from(part.need(index).pool)),
-        waiting: line.waiting.len() as u64,
-        out: line.balancer.unhealthy().collect(),
-    };
+/// Returns the use of the workers, the queue and each connection pool, as (used, capacity).
+pub(crate) fn utilisation(service: &ResolvedService, state: &State) -> Utilisation {
+    let dependencies = 0..service.dependency_count();
     Utilisation {
-        workers: (u64::from(s.busy), u64::from(s.workers(part))),
-        queue: (s.queue.len() as u64, u64::from(part.spec.queue)),
-        pools: s.lines.iter().zip(0..).map(pool).collect(),
+        workers: (u64::from(state.busy), u64::from(state.workers(service))),
+        queue: (state.queue.len() as u64, u64::from(service.spec.queue)),
+        pools: dependencies
+            .map(|dependency| pool_utilisation(service, state, dependency))
+            .collect(),
     }
 }
 
-pub(crate) fn node_report(mesh: &Mesh, part: &ResolvedService, s: &State) -> Report {
-    let spec = &part.spec;
-    let needed = || part.needs.iter().map(|index| &mesh.layout.parts[*index]);
-    let each = |of: &dyn Fn(usize, &ResolvedService) -> Option<String>| {
-        let descriptions: Vec<String> =
-            needed().zip(0..).filter_map(|(part, at)| of(at, part)).collect();
-        if descriptions.is_empty() { "0".to_owned() } else { descriptions.join(", ") }
-    };
-    let connections = each(&|at, part| {
-        let (line, pool) = (&s.lines[at], spec.needs.0[at].1.pool);
-        let waiting = match line.waiting.len() {
-            0 => String::new(),
-            waiting => format!(" ({waiting} waiting)"),
-        };
-        (line.connections_in_use > 0)
-            .then(|| format!("{} of {pool} to {}{waiting}", line.connections_in_use, part.name))
-    });
-    let in_rotation = each(&|at, part| {
-        Some(format!("{} of {} {}", s.lines[at].balancer.ready(), part.spec.copies, part.name))
-    });
-    let mut rows = vec![
-        ("service", part.name.clone()),
-        ("workers", format!("{} of {} busy", s.busy, s.workers(part))),
-        ("queue", format!("{} of {}", s.queue.len(), spec.queue)),
-    ];
-    if !part.needs.is_empty() {
-        rows.extend([("connections", connections), ("in rotation", in_rotation)]);
+fn pool_utilisation(service: &ResolvedService, state: &State, dependency: usize) -> Pool {
+    let pool = state.dependency_state(dependency);
+    let pool_size = service.dependency_spec(dependency).pool;
+    Pool {
+        taken: (u64::from(pool.connections_in_use), u64::from(pool_size)),
+        waiting: pool.waiting.len() as u64,
+        // The dependency's instances that this caller considers unhealthy.
+        out: pool.balancer.unhealthy().collect(),
     }
-    if let Some(keeps) = &spec.keeps {
-        rows.push(("cache", format!("{} of {} keys", s.kept.entry_count, keeps.keys)));
+}
+
+/// Returns a labelled row for each resource and feature that the instance has. For example:
+///
+/// ```text
+/// service      api
+/// workers      14 of 200 busy
+/// queue        0 of 100
+/// connections  10 of 10 to db (4 waiting)
+/// in rotation  1 of 1 db
+/// ```
+pub(crate) fn node_report(
+    graph: &ServiceGraph,
+    service: &ResolvedService,
+    state: &State,
+) -> Report {
+    let spec = &service.spec;
+    let mut rows = vec![
+        ("service", service.name.clone()),
+        ("workers", format!("{} of {} busy", state.busy, state.workers(service))),
+        ("queue", format!("{} of {}", state.queue.len(), spec.queue)),
+    ];
+    if service.dependency_count() > 0 {
+        rows.push(("connections", describe_connections(service, state)));
+        rows.push(("in rotation", describe_rotation(graph, service, state)));
+    }
+    if let Some(cache) = spec.cache() {
+        rows.push(("cache", format!("{} of {} keys", state.kept.entry_count, cache.keys)));
     }
     if let Some(limit) = spec.max_connections {
-        let (in_use, idle) = (s.connections.in_use, s.connections.idle_count());
-        rows.push(("accepted", format!("{} of {limit} connections ({idle} idle)", in_use + idle)));
+        let idle = state.connections.idle_count();
+        let open = state.connections.in_use + idle;
+        rows.push(("accepted", format!("{open} of {limit} connections ({idle} idle)")));
     }
     if spec.message_queue.is_some() {
-        rows.push(("backlog", s.backlog.len().to_string()));
+        rows.push(("backlog", state.backlog.len().to_string()));
     }
-    if s.liveness.restarts > 0 {
-        rows.push(("restarts", s.liveness.restarts.to_string()));
+    if state.liveness.restarts > 0 {
+        rows.push(("restarts", state.liveness.restarts.to_string()));
     }
-    match s.phase {
+    match state.phase {
         Phase::Running => {}
         Phase::Starting => rows.push(("process", "starting".to_owned())),
         Phase::Standby => rows.push(("process", "on standby".to_owned())),
     }
-    Report { glance: node_status(s), rows, ..Report::default() }
+    Report { glance: node_status(state), rows, ..Report::default() }
+}
+
+/// Describes the connection pools that are in use: `10 of 10 to db (4 waiting)`.
+fn describe_connections(service: &ResolvedService, state: &State) -> String {
+    let mut descriptions = Vec::new();
+    for dependency in 0..service.dependency_count() {
+        let pool = state.dependency_state(dependency);
+        if pool.connections_in_use == 0 {
+            continue;
+        }
+        let pool_size = service.dependency_spec(dependency).pool;
+        let callee = service.dependency_name(dependency);
+        let waiting = match pool.waiting.len() {
+            0 => String::new(),
+            count => format!(" ({count} waiting)"),
+        };
+        descriptions
+            .push(format!("{} of {pool_size} to {callee}{waiting}", pool.connections_in_use));
+    }
+    if descriptions.is_empty() { "0".to_owned() } else { descriptions.join(", ") }
+}
+
+/// Says how many instances of each dependency receive requests: `2 of 3 api, 1 of 1 db`.
+fn describe_rotation(graph: &ServiceGraph, service: &ResolvedService, state: &State) -> String {
+    let mut descriptions = Vec::new();
+    for (dependency, &callee_index) in service.needs.iter().enumerate() {
+        let callee = &graph.parts[callee_index];
+        let in_rotation = state.dependency_state(dependency).balancer.ready();
+        descriptions.push(format!("{in_rotation} of {} {}", callee.spec.copies, callee.name));
+    }
+    descriptions.join(", ")
 }

@@ -1,108 +1,128 @@
 //! Validation of leases, replication, updates and the actions of operators.
+//!
+//! A check returns its first error, with the path to the invalid value. `require` takes a
+//! condition, that path, the problem and what is expected instead. `check_duration` takes a value
+//! and its minimum.
 
 use super::PathSegment::{Field, Item};
-use super::optional_features::{reject_on_traffic_source, require_dependency};
+use super::optional_features::reject_on_traffic_source;
 use super::{
-    Checked, INTERVAL_MIN, PathSegment, check_duration, check_range, require, unknown_name_error,
+    Checked, INTERVAL_MIN, check_duration, check_range, require, require_dependency,
+    require_service,
 };
 use crate::protocols::mesh::config_value_types::ServiceTime;
-use crate::protocols::mesh::{Action, ActionSpec, MeshSpec, PartSpec};
+use crate::protocols::mesh::{Action, ActionSpec, MeshSpec, PartSpec, ReplicaSpec};
 use crate::sim::Span;
 
 /// Maximum number of actions of one team of operators.
 const ACTIONS_MAX: u32 = 100;
 
-pub(super) fn check(graph: &MeshSpec, part: &PartSpec) -> Checked {
+pub(super) fn check(graph: &MeshSpec, service: &PartSpec) -> Checked {
     let fields = [
-        ("lease", part.lease.is_some()),
-        ("replica_of", part.replica_of.is_some()),
-        ("release", part.release.is_some()),
-        ("updates", part.updates.is_some()),
+        ("lease", service.lease.is_some()),
+        ("replica_of", service.replica_of.is_some()),
+        ("release", service.release.is_some()),
+        ("updates", service.updates.is_some()),
     ];
-    reject_on_traffic_source(part, &fields)?;
-    check_lease(part).map_err(|it| it.with_path_prefix(&[Field("lease")]))?;
-    check_replica(graph, part).map_err(|it| it.with_path_prefix(&[Field("replica_of")]))?;
-    check_updates(graph, part)?;
-    let actions = part.repairs.as_ref().map_or(&[][..], |repairs| &repairs.actions);
-    let path = [Field("repairs"), Field("actions")];
-    check_range(&path, actions.len() as u32, 0..=ACTIONS_MAX)?;
-    actions.iter().enumerate().try_for_each(|(index, it)| {
-        check_action(graph, it, &actions[..index])
-            .map_err(|it| it.with_path_prefix(&[Item(index)]).with_path_prefix(&path))
-    })
+    reject_on_traffic_source(service, &fields)?;
+
+    check_lease(service).map_err(|error| error.with_path_prefix(&[Field("lease")]))?;
+    check_replica(graph, service)
+        .map_err(|error| error.with_path_prefix(&[Field("replica_of")]))?;
+    check_updates(graph, service)?;
+    check_release(service)?;
+
+    let Some(repairs) = &service.repairs else { return Ok(()) };
+    check_actions(graph, &repairs.actions)
+        .map_err(|error| error.with_path_prefix(&[Field("repairs"), Field("actions")]))
 }
 
-fn require_service<'a>(
-    graph: &'a MeshSpec,
-    path: &[PathSegment],
-    name: &str,
-) -> Result<&'a PartSpec, super::InvalidGraph> {
-    let inside = || graph.parts.iter().filter(|(_, part)| part.calls.is_none());
-    let known: Vec<&str> = inside().map(|(name, _)| name).collect();
-    let found = inside().find(|(known, _)| *known == name).map(|(_, part)| part);
-    found.ok_or_else(|| unknown_name_error(path, name, "service", &known))
-}
-
-/// Names both fields in the error, because either may have a default that the file does not show.
-fn check_not_shorter(
-    (field, value): (&'static str, Span),
-    (other, least): (&str, Span),
-) -> Checked {
-    let message = format!("`{field}` ({value}) is shorter than `{other}` ({least})");
-    require(value >= least, &[Field(field)], message, format!("`{field}: \"{least}\"` or more"))?;
-    check_duration(&[Field(field)], value, least)
-}
-
-fn check_lease(part: &PartSpec) -> Checked {
-    let Some(lease) = &part.lease else { return Ok(()) };
-    require_dependency(part, &[Field("from")], &lease.from)?;
+fn check_lease(service: &PartSpec) -> Checked {
+    let Some(lease) = &service.lease else { return Ok(()) };
+    require_dependency(service, &[Field("from")], &lease.from)?;
     check_duration(&[Field("renew_after")], lease.renew_after, INTERVAL_MIN)?;
-    check_not_shorter(("duration", lease.duration), ("renew_after", lease.renew_after))?;
-    let waits = part.needs.get(&lease.from).is_some_and(|call| call.wait >= Span::millis(1));
-    let message = "failed renewals would be retried without a pause";
-    require(waits, &[Field("from")], message, "a dependency with a `retry_delay` of at least 1ms")
+    check_not_shorter("duration", lease.duration, "renew_after", lease.renew_after)?;
+
+    let retry_delay = service.needs.get(&lease.from).map(|dependency| dependency.wait);
+    require(
+        retry_delay.is_some_and(|delay| delay >= Span::millis(1)),
+        &[Field("from")],
+        "failed renewals would be retried without a pause",
+        "a dependency with a `retry_delay` of at least 1ms",
+    )
 }
 
-fn check_replica(graph: &MeshSpec, part: &PartSpec) -> Checked {
-    let Some(replica) = &part.replica_of else { return Ok(()) };
-    let path = [Field("primary")];
-    let primary = require_service(graph, &path, &replica.primary)?;
-    let is_primary = primary.max_instances() == 1 && primary.replica_of.is_none();
-    let message = format!("`{}` cannot be a primary", replica.primary);
-    require(is_primary, &path, message, "a service with one instance and no `replica_of`")?;
+fn check_replica(graph: &MeshSpec, service: &PartSpec) -> Checked {
+    let Some(replica) = &service.replica_of else { return Ok(()) };
+    let primary = require_service(graph, &[Field("primary")], &replica.primary)?;
+    require(
+        primary.max_instances() == 1 && primary.replica_of.is_none(),
+        &[Field("primary")],
+        format!("`{}` cannot be a primary", replica.primary),
+        "a service with one instance and no `replica_of`",
+    )?;
+
     check_duration(&[Field("interval")], replica.interval, INTERVAL_MIN)?;
-    check_not_shorter(("max_lag", replica.max_lag), ("interval", replica.interval))?;
+    check_not_shorter("max_lag", replica.max_lag, "interval", replica.interval)?;
     let message = "this replica would never catch up";
     require(replica.catch_up.mean() > 1.0, &[Field("catch_up")], message, "more than 1.0")?;
+    check_promotion(graph, replica)
+}
+
+/// If a replica can be promoted, checks that no other instance can replace the same primary.
+fn check_promotion(graph: &MeshSpec, replica: &ReplicaSpec) -> Checked {
     let Some(timeout) = replica.promote_after else { return Ok(()) };
     check_duration(&[Field("promote_after")], timeout, replica.interval)?;
-    let replicas = graph.parts.iter().filter(|(_, other)| {
-        let other = other.replica_of.as_ref();
-        other.is_some_and(|it| it.primary == replica.primary && it.promote_after.is_some())
-    });
-    let candidates: u32 = replicas.map(|(_, it)| u32::from(it.max_instances())).sum();
+
+    let mut candidates = 0;
+    for (_, service) in graph.parts.iter() {
+        if let Some(other) = &service.replica_of
+            && other.primary == replica.primary
+            && other.promote_after.is_some()
+        {
+            candidates += u32::from(service.max_instances());
+        }
+    }
     let message = format!("{candidates} instances could be promoted at once");
     require(candidates == 1, &[Field("promote_after")], message, "one for each primary")
 }
 
-fn check_updates(graph: &MeshSpec, part: &PartSpec) -> Checked {
-    if let Some(updates) = &part.updates {
-        require_service(graph, &[Field("updates"), Field("from")], &updates.from)?;
-        check_duration(&[Field("updates"), Field("interval")], updates.interval, INTERVAL_MIN)?;
-    }
-    let Some(release) = &part.release else { return Ok(()) };
+fn check_updates(graph: &MeshSpec, service: &PartSpec) -> Checked {
+    let Some(updates) = &service.updates else { return Ok(()) };
+    require_service(graph, &[Field("updates"), Field("from")], &updates.from)?;
+    check_duration(&[Field("updates"), Field("interval")], updates.interval, INTERVAL_MIN)
+}
+
+fn check_release(service: &PartSpec) -> Checked {
+    let Some(release) = &service.release else { return Ok(()) };
     let message = "a release is published by a single instance";
-    require(part.max_instances() == 1, &[Field("release")], message, "`replicas: 1`")?;
+    require(service.max_instances() == 1, &[Field("release")], message, "`replicas: 1`")?;
     check_duration(&[Field("release"), Field("at")], release.at, Span::ZERO)?;
-    let (path, message) = ([Field("release"), Field("stages")], "a stage is smaller than the last");
-    require(release.stages.is_sorted(), &path, message, "growing fractions, such as [0.01, 0.1]")
+    require(
+        release.stages.is_sorted(),
+        &[Field("release"), Field("stages")],
+        "a stage is smaller than the last",
+        "growing fractions, such as [0.01, 0.1]",
+    )
+}
+
+fn check_actions(graph: &MeshSpec, actions: &[ActionSpec]) -> Checked {
+    check_range(&[], actions.len() as u32, 0..=ACTIONS_MAX)?;
+    for (index, action) in actions.iter().enumerate() {
+        check_action(graph, action, &actions[..index])
+            .map_err(|error| error.with_path_prefix(&[Item(index)]))?;
+    }
+    Ok(())
 }
 
 fn check_action(graph: &MeshSpec, action: &ActionSpec, earlier: &[ActionSpec]) -> Checked {
     let is_new = earlier.iter().all(|other| other.id != action.id);
     require(is_new, &[Field("id")], format!("`{}` is used twice", action.id), "a unique id")?;
-    check_duration(&[Field("at")], action.at, earlier.last().map_or(Span::ZERO, |last| last.at))?;
+    // Actions must be in order of time.
+    let previous_time = earlier.last().map_or(Span::ZERO, |previous| previous.at);
+    check_duration(&[Field("at")], action.at, previous_time)?;
     require_service(graph, &[Field("on")], &action.on)?;
+
     match action.does {
         Action::Workers(workers) => check_range(&[Field("does")], workers, 1..=100_000),
         Action::Restore(ServiceTime::Percentiles(time)) => {
@@ -114,4 +134,13 @@ fn check_action(graph: &MeshSpec, action: &ActionSpec, earlier: &[ActionSpec]) -
         }
         _ => Ok(()),
     }
+}
+
+/// Checks that `field` is at least as long as `other_field`. The error names both, because either
+/// may have a default that the file does not show.
+fn check_not_shorter(field: &'static str, value: Span, other_field: &str, min: Span) -> Checked {
+    let message = format!("`{field}` ({value}) is shorter than `{other_field}` ({min})");
+    require(value >= min, &[Field(field)], message, format!("`{field}: \"{min}\"` or more"))?;
+    // This adds the upper limit that applies to all durations.
+    check_duration(&[Field(field)], value, min)
 }

@@ -1,4 +1,14 @@
 //! Semantic validation of a service graph. Each error includes the path to the invalid value.
+//!
+//! Paths use the Rust names of fields. Several differ from the names in files, which the messages
+//! use: `needs` is `depends_on`, `calls` is `rate`, and `renamed_fields` lists the others.
+//!
+//! A check returns a path relative to the value that it was given, and each caller prepends its own
+//! part. For example, the timeout of the third service's first dependency ends up at `[Entry(2),
+//! Field("needs"), Entry(0), Field("timeout")]`.
+//!
+//! A *traffic source* is an entry that generates requests, and models users. A *kind* is a named
+//! request type, such as `checkout`.
 
 mod cycles;
 mod leases_replicas_and_actions;
@@ -7,8 +17,10 @@ mod optional_features;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use PathSegment::{Entry, Field, Item};
+
 use super::config_value_types::Named;
-use super::spec::{MeshSpec, NeedSpec, PartSpec, RepairsSpec};
+use super::spec::{KindSpec, MeshSpec, NeedSpec, PartSpec, RepairsSpec};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_mesh_validate::*;
 use crate::english;
@@ -64,35 +76,16 @@ impl InvalidGraph {
 
 type Checked = Result<(), InvalidGraph>;
 
-fn require(
-    holds: bool,
-    path: &[PathSegment],
-    message: impl Into<String>,
-    expected: impl Into<String>,
-) -> Checked {
-    let (path, message, expected) = (path.to_vec(), message.into(), expected.into());
-    if holds { Ok(()) } else { Err(InvalidGraph { path, message, expected, unknown: None }) }
-}
-
-fn check_range(path: &[PathSegment], found: u32, range: RangeInclusive<u32>) -> Checked {
-    let expected = format!("a whole number from {} to {}", range.start(), range.end());
-    require(range.contains(&found), path, format!("`{found}` is out of range"), expected)
-}
-
-fn check_duration(path: &[PathSegment], found: Span, low: Span) -> Checked {
-    let expected = format!("a duration from {low} to {DURATION_MAX}");
-    let fits = (low..=DURATION_MAX).contains(&found);
-    require(fits, path, format!("`{found}` is out of range"), expected)
-}
-
 impl MeshSpec {
     /// Validates the service graph and the node count.
     ///
     /// # Errors
     /// Fails if the graph is invalid or its total number of instances differs from `nodes`.
     pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
-        let wrong = |message, expected| InvalidSetting { field: "", message, expected };
-        self.fits().map_err(|error| wrong(error.message, error.expected))?;
+        if let Err(InvalidGraph { message, expected, .. }) = self.fits() {
+            return Err(InvalidSetting { field: "", message, expected });
+        }
+
         let instances = self.parts.nodes();
         if instances == nodes {
             return Ok(());
@@ -111,247 +104,303 @@ impl MeshSpec {
     /// # Errors
     /// Returns the first problem found, with its location.
     pub fn fits(&self) -> Checked {
-        let sources = self.parts.iter().filter(|(_, part)| part.calls.is_some()).count();
-        let expected = "a service such as `\"users\": (rate: \"100/s\", depends_on: [\"web\"])`";
-        require(sources > 0, &[], "no service generates requests", expected)?;
-        let message = format!("the graph has {} traffic sources", english::thousands(sources));
-        let expected = format!(
-            "at most {}; one source can stand for many users",
-            english::thousands(SOURCES_MAX)
-        );
-        require(sources <= SOURCES_MAX, &[], message, expected)?;
-        // `kinds` lists the request types (such as `checkout`) that have their own call counts in
-        // some service. Each such type needs its own check for dependency cycles.
-        let kinds = self.parts.iter().flat_map(|(_, part)| part.kinds.iter());
-        let kinds: BTreeSet<&str> =
-            kinds.filter(|it| !it.1.times.is_empty()).map(|it| it.0).collect();
+        check_traffic_source_count(self)?;
         check_unique_names(&self.parts)?;
-        for (index, (name, part)) in self.parts.iter().enumerate() {
-            let under = |error: InvalidGraph| error.with_path_prefix(&[PathSegment::Entry(index)]);
-            check_service_name(name).and_then(|()| self.check_service(part)).map_err(under)?;
-            self.check_operational_settings(part).map_err(under)?;
-            optional_features::check(part).map_err(under)?;
-            leases_replicas_and_actions::check(self, part).map_err(under)?;
+        for (index, (name, service)) in self.parts.iter().enumerate() {
+            check_service(self, name, service)
+                .map_err(|error| error.with_path_prefix(&[Entry(index)]))?;
         }
-        let mut kinds = std::iter::once(None).chain(kinds.into_iter().map(Some));
-        kinds.try_for_each(|kind| cycles::check(self, kind))
-    }
 
-    fn check_service(&self, part: &PartSpec) -> Checked {
-        use PathSegment::{Entry, Field};
-        check_range(&[Field("copies")], u32::from(part.copies), 1..=1_000)?;
-        check_range(&[Field("workers")], part.workers, 1..=100_000)?;
-        check_range(&[Field("queue")], part.queue, 0..=1_000_000)?;
-        check_duration(&[Field("takes")], part.takes, Span::ZERO)?;
-        let is_rate_allowed = part.calls.is_none_or(|calls| calls.gap() >= ARRIVAL_INTERVAL_MIN);
-        require(
-            is_rate_allowed,
-            &[Field("calls")],
-            "the request rate is too high",
-            "at most \"10000/s\"",
-        )?;
-        let idle = part.calls.is_some() && part.needs.0.is_empty();
-        require(
-            !idle,
-            &[Field("calls")],
-            "this service generates requests but has no dependencies",
-            "a `depends_on` field",
-        )?;
-        check_unique_names(&part.needs)
-            .map_err(|error| error.with_path_prefix(&[Field("needs")]))?;
-        for (index, (name, need)) in part.needs.iter().enumerate() {
-            let path = [Field("needs"), Entry(index)];
-            let known = || {
-                let inside = self.parts.iter().filter(|(_, part)| part.calls.is_none());
-                inside.map(|(name, _)| name).collect::<Vec<_>>()
-            };
-            let outside = self.parts.place(name).map(|index| self.parts.0[index].1.calls.is_some());
-            match outside {
-                Some(false) => {}
-                Some(true) => {
-                    let message =
-                        format!("`{name}` generates requests, so it cannot be a dependency");
-                    return require(false, &path, message, format_choices(&known()));
-                }
-                None => return Err(unknown_name_error(&path, name, "service", &known())),
-            }
-            check_dependency(need).map_err(|error| error.with_path_prefix(&path))?;
+        // A request type that has its own call counts needs its own check for dependency cycles.
+        cycles::check(self, None)?;
+        for kind in kinds_with_call_counts(self) {
+            cycles::check(self, Some(kind))?;
         }
-        self.check_kinds(part)?;
-        check_cache(part)?;
-        check_health_check(part)
+        Ok(())
     }
 
     /// Returns the names of the request types (such as `checkout`) that the traffic sources
     /// generate, in file order.
     pub fn kinds(&self) -> Vec<&str> {
         let mut kinds: Vec<&str> = Vec::new();
-        for (name, _) in self.parts.iter().flat_map(|(_, part)| part.asks.iter()) {
+        for (name, _) in self.parts.iter().flat_map(|(_, service)| service.asks.iter()) {
             if !kinds.contains(&name) {
                 kinds.push(name);
             }
         }
         kinds
     }
-
-    /// Validates a service's request mix and its overrides for each request type.
-    fn check_kinds(&self, part: &PartSpec) -> Checked {
-        use PathSegment::{Entry, Field};
-        let under = |field| move |error: InvalidGraph| error.with_path_prefix(&[Field(field)]);
-        check_unique_names(&part.asks).map_err(under("asks"))?;
-        check_unique_names(&part.kinds).map_err(under("kinds"))?;
-        let (asks, known) = ([Field("asks")], self.kinds());
-        let message = "`mix` applies only to a service that generates requests";
-        require(part.asks.is_empty() || part.calls.is_some(), &asks, message, "a `rate` field")?;
-        let share: u64 = part.asks.iter().map(|(_, share)| u64::from(share.as_ppm())).sum();
-        require(
-            share <= 1_000_000,
-            &asks,
-            "the fractions add up to more than 1.0",
-            "fractions that add up to at most 1.0",
-        )?;
-        let message = format!("too many kinds of request: {}", known.len());
-        require(known.len() <= KINDS_MAX, &asks, message, format!("at most {KINDS_MAX} kinds"))?;
-        for (index, (name, kind)) in part.kinds.iter().enumerate() {
-            let path = [Field("kinds"), Entry(index), Field("times")];
-            if !known.contains(&name) {
-                return Err(unknown_name_error(&path[..2], name, "kind of request", &known));
-            }
-            for (index, (need, _)) in kind.times.iter().enumerate() {
-                if part.needs.place(need).is_none() {
-                    let path = [&path[..], &[Entry(index)]].concat();
-                    return Err(unknown_name_error(
-                        &path,
-                        need,
-                        "dependency of this service",
-                        &part.needs.names(),
-                    ));
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Validates the `guards`, `ramp`, `command` and `repairs` settings.
-    fn check_operational_settings(&self, part: &PartSpec) -> Checked {
-        use PathSegment::{Field, Item};
-        let inside = self.parts.iter().filter(|(_, part)| part.calls.is_none());
-        let known: Vec<&str> = inside.map(|(name, _)| name).collect();
-        for (index, name) in part.guards.iter().enumerate() {
-            if !known.contains(&name.as_str()) {
-                return Err(unknown_name_error(
-                    &[Field("guards"), Item(index)],
-                    name,
-                    "service",
-                    &known,
-                ));
-            }
-        }
-        check_duration(&[Field("ramp")], part.ramp, Span::ZERO)?;
-        if let Some(order) = &part.command {
-            let path = |field| [Field("command"), Field(field)];
-            if !known.contains(&order.stops.as_str()) {
-                return Err(unknown_name_error(&path("stops"), &order.stops, "service", &known));
-            }
-            check_duration(&path("confirm"), order.confirm, Span::ZERO)?;
-        }
-        let Some(repairs) = &part.repairs else { return Ok(()) };
-        let path = |field| [Field("repairs"), Field(field)];
-        let message = "`repairs` needs a service to monitor, or no outage is ever noticed";
-        require(!part.needs.0.is_empty(), &path("repairs")[..1], message, "a `depends_on` field")?;
-        check_duration(&path("after"), repairs.after, Span::ZERO)?;
-        // Check the range of the manual repair time (`by_hand`) only if it is not the default. The
-        // default is deliberately longer than any run.
-        if repairs.by_hand != RepairsSpec::default().by_hand {
-            check_duration(&path("by_hand"), *repairs.by_hand.0.end(), Span::ZERO)?;
-        }
-        for (field, name) in [("watches", &repairs.watches), ("out_of_band", &repairs.out_of_band)]
-        {
-            if let Some(name) = name.as_ref().filter(|name| part.needs.place(name).is_none()) {
-                let what = "dependency of these operators";
-                return Err(unknown_name_error(&path(field), name, what, &part.needs.names()));
-            }
-        }
-        Ok(())
-    }
 }
 
-/// Checks that no name appears twice.
-fn check_unique_names<T>(named: &Named<T>) -> Checked {
-    for (index, (name, _)) in named.iter().enumerate() {
-        let fresh = named.place(name) == Some(index);
-        let message = format!("`{name}` is defined twice");
-        require(fresh, &[PathSegment::Entry(index)], message, "each name once")?;
+fn check_traffic_source_count(graph: &MeshSpec) -> Checked {
+    let count = graph.parts.iter().filter(|(_, service)| service.is_traffic_source()).count();
+    let expected = "a service such as `\"users\": (rate: \"100/s\", depends_on: [\"web\"])`";
+    require(count > 0, &[], "no service generates requests", expected)?;
+
+    let message = format!("the graph has {} traffic sources", english::thousands(count));
+    let expected =
+        format!("at most {}; one source can stand for many users", english::thousands(SOURCES_MAX));
+    require(count <= SOURCES_MAX, &[], message, expected)
+}
+
+/// Returns the request types (such as `checkout`) for which some service overrides a call count.
+fn kinds_with_call_counts(graph: &MeshSpec) -> BTreeSet<&str> {
+    let overrides = graph.parts.iter().flat_map(|(_, service)| service.kinds.iter());
+    overrides.filter(|(_, kind)| !kind.times.is_empty()).map(|(name, _)| name).collect()
+}
+
+/// Validates one service or traffic source. Only the first error is reported, so the order matters.
+fn check_service(graph: &MeshSpec, name: &str, service: &PartSpec) -> Checked {
+    check_service_name(name)?;
+    check_capacity(service)?;
+    check_request_rate(service)?;
+    check_dependencies(graph, service)?;
+    check_kinds(graph, service)?;
+    check_cache(service)?;
+    check_health_check(service)?;
+    check_operational_settings(graph, service)?;
+    check_repairs(service)?;
+    optional_features::check(service)?;
+    leases_replicas_and_actions::check(graph, service)
+}
+
+fn check_service_name(name: &str) -> Checked {
+    let is_valid = name.starts_with(char::is_alphabetic)
+        && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_'))
+        && name.chars().count() <= NAME_CHARS_MAX;
+    let expected = "a letter followed by letters, digits, `-` or `_`, such as \"web\"";
+    require(is_valid, &[], format!("`{name}` isn't a valid service name"), expected)?;
+
+    // A name such as `n1` would be read as an address.
+    let is_address = name.parse::<Address>().is_ok();
+    let message = format!("`{name}` is reserved as a node address");
+    require(!is_address, &[], message, "another name, such as \"web\"")
+}
+
+fn check_capacity(service: &PartSpec) -> Checked {
+    check_range(&[Field("copies")], u32::from(service.copies), 1..=1_000)?;
+    check_range(&[Field("workers")], service.workers, 1..=100_000)?;
+    check_range(&[Field("queue")], service.queue, 0..=1_000_000)?;
+    check_duration(&[Field("takes")], service.takes, Span::ZERO)
+}
+
+fn check_request_rate(service: &PartSpec) -> Checked {
+    let Some(rate) = service.calls else { return Ok(()) };
+    let path = [Field("calls")];
+    let message = "the request rate is too high";
+    require(rate.gap() >= ARRIVAL_INTERVAL_MIN, &path, message, "at most \"10000/s\"")?;
+
+    let message = "this service generates requests but has no dependencies";
+    require(!service.needs.is_empty(), &path, message, "a `depends_on` field")
+}
+
+fn check_dependencies(graph: &MeshSpec, service: &PartSpec) -> Checked {
+    check_unique_names(&service.needs)
+        .map_err(|error| error.with_path_prefix(&[Field("needs")]))?;
+    for (index, (name, dependency)) in service.needs.iter().enumerate() {
+        let path = [Field("needs"), Entry(index)];
+        if graph.parts.get(name).is_some_and(PartSpec::is_traffic_source) {
+            let message = format!("`{name}` generates requests, so it cannot be a dependency");
+            return Err(invalid(&path, message, format_choices(&service_names(graph))));
+        }
+        require_service(graph, &path, name)?;
+        check_dependency(dependency).map_err(|error| error.with_path_prefix(&path))?;
     }
     Ok(())
 }
 
-fn check_service_name(name: &str) -> Checked {
-    let plain = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_');
-    let fits = name.starts_with(char::is_alphabetic)
-        && name.chars().all(plain)
-        && name.chars().count() <= NAME_CHARS_MAX;
-    let expected = "a letter followed by letters, digits, `-` or `_`, such as \"web\"";
-    require(fits, &[], format!("`{name}` isn't a valid service name"), expected)?;
-    let taken = name.parse::<Address>().is_ok();
-    let message = format!("`{name}` is reserved as a node address");
-    require(!taken, &[], message, "another name, such as \"web\"")
-}
+fn check_dependency(dependency: &NeedSpec) -> Checked {
+    check_duration(&[Field("timeout")], dependency.timeout, Span::millis(1))?;
+    check_range(&[Field("tries")], u32::from(dependency.tries), 1..=100)?;
+    check_duration(&[Field("wait")], dependency.wait, Span::ZERO)?;
+    check_range(&[Field("pool")], dependency.pool, 1..=1_000_000)?;
 
-fn check_dependency(need: &NeedSpec) -> Checked {
-    use PathSegment::Field;
-    check_duration(&[Field("timeout")], need.timeout, Span::millis(1))?;
-    check_range(&[Field("tries")], u32::from(need.tries), 1..=100)?;
-    check_duration(&[Field("wait")], need.wait, Span::ZERO)?;
-    check_range(&[Field("pool")], need.pool, 1..=1_000_000)?;
-    let Some(breaker) = need.breaker else { return Ok(()) };
+    let Some(breaker) = dependency.breaker else { return Ok(()) };
     check_range(&[Field("breaker"), Field("failures")], u32::from(breaker.failures), 1..=1_000)?;
     check_duration(&[Field("breaker"), Field("open")], breaker.open, Span::millis(1))
 }
 
-fn check_cache(part: &PartSpec) -> Checked {
-    let Some(keeps) = &part.keeps else { return Ok(()) };
-    let path = |field| [PathSegment::Field("keeps"), PathSegment::Field(field)];
-    let message = "this service has a cache but no dependency to fill it from";
-    require(!part.needs.0.is_empty(), &path("keeps")[..1], message, "a `depends_on` field")?;
-    check_range(&path("keys"), keeps.keys, 1..=1_000_000_000)?;
-    check_duration(&path("fresh"), keeps.fresh, INTERVAL_MIN)
+/// Validates a service's request mix and its overrides for each request type.
+fn check_kinds(graph: &MeshSpec, service: &PartSpec) -> Checked {
+    let mix = &service.asks;
+    let mix_path = [Field("asks")];
+    check_unique_names(mix).map_err(|error| error.with_path_prefix(&mix_path))?;
+    check_unique_names(&service.kinds)
+        .map_err(|error| error.with_path_prefix(&[Field("kinds")]))?;
+
+    let message = "`mix` applies only to a service that generates requests";
+    require(mix.is_empty() || service.is_traffic_source(), &mix_path, message, "a `rate` field")?;
+
+    let total_ppm: u64 = mix.iter().map(|(_, share)| u64::from(share.as_ppm())).sum();
+    let message = "the fractions add up to more than 1.0";
+    require(total_ppm <= 1_000_000, &mix_path, message, "fractions that add up to at most 1.0")?;
+
+    let kinds = graph.kinds();
+    let message = format!("too many kinds of request: {}", kinds.len());
+    require(kinds.len() <= KINDS_MAX, &mix_path, message, format!("at most {KINDS_MAX} kinds"))?;
+
+    for (index, (name, overrides)) in service.kinds.iter().enumerate() {
+        let path = [Field("kinds"), Entry(index)];
+        if !kinds.contains(&name) {
+            return Err(unknown_name_error(&path, name, "kind of request", &kinds));
+        }
+        check_call_counts(service, overrides).map_err(|error| error.with_path_prefix(&path))?;
+    }
+    Ok(())
 }
 
-fn check_health_check(part: &PartSpec) -> Checked {
-    use PathSegment::{Field, Item};
-    if part.check.is_absent() {
+fn check_call_counts(service: &PartSpec, overrides: &KindSpec) -> Checked {
+    for (index, (dependency, _)) in overrides.times.iter().enumerate() {
+        require_dependency(service, &[Field("times"), Entry(index)], dependency)?;
+    }
+    Ok(())
+}
+
+fn check_cache(service: &PartSpec) -> Checked {
+    let Some(cache) = service.cache() else { return Ok(()) };
+    let message = "this service has a cache but no dependency to fill it from";
+    require(!service.needs.is_empty(), &[Field("keeps")], message, "a `depends_on` field")?;
+    check_range(&[Field("keeps"), Field("keys")], cache.keys, 1..=1_000_000_000)?;
+    check_duration(&[Field("keeps"), Field("fresh")], cache.fresh, INTERVAL_MIN)
+}
+
+fn check_health_check(service: &PartSpec) -> Checked {
+    let check = &service.check;
+    if check.is_absent() {
         let message = "operators notice an outage only through their health check";
-        return require(part.repairs.is_none(), &[Field("check")], message, "`health_check: ()`");
+        let expected = "`health_check: ()`";
+        return require(!service.is_operator_team(), &[Field("check")], message, expected);
     }
+
+    for (index, name) in check.dependencies().iter().enumerate() {
+        require_dependency(service, &[Field("check"), Field("asks"), Item(index)], name)?;
+    }
+
     let path = |field| [Field("check"), Field(field)];
-    for (index, asked) in part.check.dependencies().iter().enumerate() {
-        if part.needs.place(asked).is_none() {
-            let path = [Field("check"), Field("asks"), Item(index)];
-            return Err(unknown_name_error(
-                &path,
-                asked,
-                "dependency of this service",
-                &part.needs.names(),
-            ));
-        }
-    }
-    let has_process = part.calls.is_none() && part.repairs.is_none();
+    let has_process = !service.is_traffic_source() && !service.is_operator_team();
     let message = "only a service can be sent a request";
     let expected = "`sends_request` on a service that others depend on";
-    require(has_process || !part.check.sends_request(), &path("sends_request"), message, expected)?;
-    check_duration(&path("every"), part.check.every, INTERVAL_MIN)?;
-    check_duration(&path("timeout"), part.check.timeout, Span::millis(1))?;
-    check_range(&path("misses"), u32::from(part.check.misses), 1..=100)
+    require(has_process || !check.sends_request(), &path("sends_request"), message, expected)?;
+
+    check_duration(&path("every"), check.every, INTERVAL_MIN)?;
+    check_duration(&path("timeout"), check.timeout, Span::millis(1))?;
+    check_range(&path("misses"), u32::from(check.misses), 1..=100)
 }
 
+/// Validates the `guards`, `ramp` and `command` settings.
+fn check_operational_settings(graph: &MeshSpec, service: &PartSpec) -> Checked {
+    for (index, name) in service.guards.iter().enumerate() {
+        require_service(graph, &[Field("guards"), Item(index)], name)?;
+    }
+    check_duration(&[Field("ramp")], service.ramp, Span::ZERO)?;
+
+    let Some(command) = &service.command else { return Ok(()) };
+    require_service(graph, &[Field("command"), Field("stops")], &command.stops)?;
+    check_duration(&[Field("command"), Field("confirm")], command.confirm, Span::ZERO)
+}
+
+fn check_repairs(service: &PartSpec) -> Checked {
+    let Some(repairs) = &service.repairs else { return Ok(()) };
+    let message = "`repairs` needs a service to monitor, or no outage is ever noticed";
+    require(!service.needs.is_empty(), &[Field("repairs")], message, "a `depends_on` field")?;
+
+    let path = |field| [Field("repairs"), Field(field)];
+    check_duration(&path("after"), repairs.after, Span::ZERO)?;
+    // Check the range of the manual repair time (`by_hand`) only if it is not the default. The
+    // default is deliberately longer than any run.
+    if repairs.by_hand != RepairsSpec::default().by_hand {
+        check_duration(&path("by_hand"), *repairs.by_hand.0.end(), Span::ZERO)?;
+    }
+
+    for (field, name) in [("watches", &repairs.watches), ("out_of_band", &repairs.out_of_band)] {
+        if let Some(name) = name
+            && service.needs.get(name).is_none()
+        {
+            let noun = "dependency of these operators";
+            return Err(unknown_name_error(&path(field), name, noun, &service.needs.names()));
+        }
+    }
+    Ok(())
+}
+
+/// Fails with this error unless `is_valid`.
+fn require(
+    is_valid: bool,
+    path: &[PathSegment],
+    message: impl Into<String>,
+    expected: impl Into<String>,
+) -> Checked {
+    if is_valid { Ok(()) } else { Err(invalid(path, message, expected)) }
+}
+
+fn invalid(
+    path: &[PathSegment],
+    message: impl Into<String>,
+    expected: impl Into<String>,
+) -> InvalidGraph {
+    InvalidGraph {
+        path: path.to_vec(),
+        message: message.into(),
+        expected: expected.into(),
+        unknown: None,
+    }
+}
+
+fn check_range(path: &[PathSegment], value: u32, range: RangeInclusive<u32>) -> Checked {
+    let expected = format!("a whole number from {} to {}", range.start(), range.end());
+    require(range.contains(&value), path, format!("`{value}` is out of range"), expected)
+}
+
+/// Checks that `value` is between `min` and `DURATION_MAX`.
+fn check_duration(path: &[PathSegment], value: Span, min: Span) -> Checked {
+    let expected = format!("a duration from {min} to {DURATION_MAX}");
+    let is_in_range = (min..=DURATION_MAX).contains(&value);
+    require(is_in_range, path, format!("`{value}` is out of range"), expected)
+}
+
+fn check_unique_names<T>(entries: &Named<T>) -> Checked {
+    for (index, (name, _)) in entries.iter().enumerate() {
+        let is_first = entries.index_of(name) == Some(index);
+        let message = format!("`{name}` is defined twice");
+        require(is_first, &[Entry(index)], message, "each name once")?;
+    }
+    Ok(())
+}
+
+/// Returns the service called `name`. Fails if there is none, or if it is a traffic source.
+fn require_service<'a>(
+    graph: &'a MeshSpec,
+    path: &[PathSegment],
+    name: &str,
+) -> Result<&'a PartSpec, InvalidGraph> {
+    match graph.parts.get(name) {
+        Some(service) if !service.is_traffic_source() => Ok(service),
+        _ => Err(unknown_name_error(path, name, "service", &service_names(graph))),
+    }
+}
+
+fn require_dependency(service: &PartSpec, path: &[PathSegment], name: &str) -> Checked {
+    if service.needs.get(name).is_some() {
+        return Ok(());
+    }
+    Err(unknown_name_error(path, name, "dependency of this service", &service.needs.names()))
+}
+
+/// Lists the names of all services except traffic sources.
+fn service_names(graph: &MeshSpec) -> Vec<&str> {
+    let services = graph.parts.iter().filter(|(_, service)| !service.is_traffic_source());
+    services.map(|(name, _)| name).collect()
+}
+
+/// Builds the error for a `name` that is not among the `known` ones. `noun` says what it should
+/// have named, as in "there is no service called `x`".
 fn unknown_name_error(
     path: &[PathSegment],
     name: &str,
-    what: &str,
+    noun: &str,
     known: &[&str],
 ) -> InvalidGraph {
-    let message = format!("there is no {what} called `{name}`");
+    let message = format!("there is no {noun} called `{name}`");
     let expected = if known.is_empty() {
         "a name that the scenario defines".into()
     } else {
@@ -369,7 +418,7 @@ fn format_choices(names: &[&str]) -> String {
 impl Named<PartSpec> {
     /// Returns the number of nodes: the total instances of all services except traffic sources.
     pub fn nodes(&self) -> u16 {
-        let inside = self.iter().filter(|(_, part)| part.calls.is_none());
-        inside.fold(0, |sum, (_, part)| sum.saturating_add(part.max_instances()))
+        let services = self.iter().filter(|(_, service)| !service.is_traffic_source());
+        services.fold(0, |sum, (_, service)| sum.saturating_add(service.max_instances()))
     }
 }

@@ -1,9 +1,15 @@
 //! Validation of the settings that are off by default: percentiles, call order, deadlines, hedging,
 //! fallbacks, liveness probes, message queues and autoscaling.
+//!
+//! A check returns its first error, with the path to the invalid value. Paths use the Rust field
+//! names: `needs` for the dependencies, `kinds` for the request types and `copies` for the number
+//! of instances. `check_duration` takes a value and its minimum.
+
+use std::iter;
 
 use super::PathSegment::{Entry, Field, Item};
 use super::{
-    Checked, INTERVAL_MIN, PathSegment, check_duration, check_range, require, unknown_name_error,
+    Checked, INTERVAL_MIN, check_duration, check_range, invalid, require, require_dependency,
 };
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::mesh::config_value_types::ServiceTime;
@@ -14,50 +20,52 @@ use crate::sim::{Rate, Span};
 /// other, so the traffic grows quadratically.
 const AUTOSCALED_MAX: u32 = 200;
 
-pub(super) fn check(part: &PartSpec) -> Checked {
-    check_service_time(part.service_time)?;
-    for (index, (_, kind)) in part.kinds.iter().enumerate() {
+pub(super) fn check(service: &PartSpec) -> Checked {
+    check_service_time(service.service_time)?;
+    for (index, (_, kind)) in service.kinds.iter().enumerate() {
         check_service_time(kind.service_time)
-            .map_err(|it| it.with_path_prefix(&[Field("kinds"), Entry(index)]))?;
+            .map_err(|error| error.with_path_prefix(&[Field("kinds"), Entry(index)]))?;
     }
-    for (index, (_, need)) in part.needs.iter().enumerate() {
-        check_dependency(part, index, need)
-            .map_err(|it| it.with_path_prefix(&[Field("needs"), Entry(index)]))?;
+    for (index, (_, dependency)) in service.needs.iter().enumerate() {
+        check_dependency(service, index, dependency)
+            .map_err(|error| error.with_path_prefix(&[Field("needs"), Entry(index)]))?;
     }
-    check_duration(&[Field("startup")], part.startup, Span::ZERO)?;
-    if let Some(limit) = part.max_connections {
+
+    check_duration(&[Field("startup")], service.startup, Span::ZERO)?;
+    if let Some(limit) = service.max_connections {
         check_range(&[Field("max_connections")], limit, 1..=1_000_000)?;
     }
     reject_on_traffic_source(
-        part,
+        service,
         &[
-            ("service_time", part.service_time.is_some()),
-            ("error_rate", part.error_rate != Rate::NEVER),
-            ("balancer", part.balancer != Balancer::RoundRobin),
-            ("call_order", !part.call_order.is_empty()),
-            ("liveness", part.liveness.is_some()),
-            ("startup", part.startup != Span::ZERO),
-            ("max_connections", part.max_connections.is_some()),
-            ("message_queue", part.message_queue.is_some()),
-            ("autoscale", part.autoscale.is_some()),
+            ("service_time", service.service_time.is_some()),
+            ("error_rate", service.error_rate != Rate::NEVER),
+            ("balancer", service.balancer != Balancer::RoundRobin),
+            ("call_order", !service.call_order.is_empty()),
+            ("liveness", service.liveness.is_some()),
+            ("startup", service.startup != Span::ZERO),
+            ("max_connections", service.max_connections.is_some()),
+            ("message_queue", service.message_queue.is_some()),
+            ("autoscale", service.autoscale.is_some()),
         ],
     )?;
-    check_call_order(part)?;
-    check_liveness(part)?;
-    check_message_queue(part)?;
-    check_autoscale(part)
+
+    check_call_order(service)?;
+    check_liveness(service)?;
+    check_message_queue(service)?;
+    check_autoscale(service)
 }
 
 /// Fails if a service that only generates traffic sets any of `fields`. Each entry is a field name
 /// and whether it is set.
 pub(super) fn reject_on_traffic_source(
-    part: &PartSpec,
+    service: &PartSpec,
     fields: &[(&'static str, bool)],
 ) -> Checked {
     let Some((field, _)) = fields.iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
     let message = format!("`{field}` does not apply to a traffic source");
     let expected = "this setting on a service that the traffic source calls, such as a gateway";
-    require(part.calls.is_none(), &[Field(field)], message, expected)
+    require(!service.is_traffic_source(), &[Field(field)], message, expected)
 }
 
 fn check_service_time(time: Option<ServiceTime>) -> Checked {
@@ -66,77 +74,95 @@ fn check_service_time(time: Option<ServiceTime>) -> Checked {
     check_duration(&[Field("service_time"), Field("p99")], time.p99, time.p50)
 }
 
-pub(super) fn require_dependency(part: &PartSpec, path: &[PathSegment], name: &str) -> Checked {
-    let missing =
-        || unknown_name_error(path, name, "dependency of this service", &part.needs.names());
-    part.needs.place(name).map(drop).ok_or_else(missing)
-}
-
-fn check_dependency(part: &PartSpec, index: usize, need: &NeedSpec) -> Checked {
-    for (field, value, low) in [
-        ("pool_timeout", need.pool_timeout, Span::ZERO),
-        ("deadline", need.deadline, Span::millis(1)),
-        ("max_retry_delay", need.max_retry_delay, Span::ZERO),
-        ("hedge", need.hedge, Span::ZERO),
-        ("idle_timeout", need.idle_timeout, Span::ZERO),
-    ] {
-        value.map_or(Ok(()), |value| check_duration(&[Field(field)], value, low))?;
-    }
-    need.max_depth.map_or(Ok(()), |it| check_range(&[Field("max_depth")], it.into(), 1..=100))?;
+fn check_dependency(service: &PartSpec, index: usize, dependency: &NeedSpec) -> Checked {
+    check_dependency_limits(dependency)?;
     reject_on_traffic_source(
-        part,
+        service,
         &[
-            ("pool_timeout", need.pool_timeout.is_some()),
-            ("parallel", need.parallel),
-            ("hedge", need.hedge.is_some()),
-            ("fallback", need.fallback.is_some()),
-            ("hold_connection", need.hold_connection),
-            ("idle_timeout", need.idle_timeout.is_some()),
-            ("max_depth", need.max_depth.is_some()),
+            ("pool_timeout", dependency.pool_timeout.is_some()),
+            ("parallel", dependency.parallel),
+            ("hedge", dependency.hedge.is_some()),
+            ("fallback", dependency.fallback.is_some()),
+            ("hold_connection", dependency.hold_connection),
+            ("idle_timeout", dependency.idle_timeout.is_some()),
+            ("max_depth", dependency.max_depth.is_some()),
         ],
     )?;
-    let shares = need.hold_connection && (need.parallel || need.hedge.is_some());
-    let message = "a held connection cannot carry several calls at once";
-    require(!shares, &[Field("hold_connection")], message, "neither `parallel` nor `hedge`")?;
-    let Some(fallback) = &need.fallback else { return Ok(()) };
-    require_dependency(part, &[Field("fallback")], fallback)?;
-    let next = |at: &usize| part.needs.place(part.needs.0[*at].1.fallback.as_ref()?);
-    let ends = std::iter::successors(Some(index), next).nth(part.needs.0.len()).is_none();
-    require(
-        ends,
-        &[Field("fallback")],
-        "the fallbacks form a loop",
-        "a last one without a fallback",
-    )
+
+    let has_concurrent_calls = dependency.parallel || dependency.hedge.is_some();
+    if dependency.hold_connection && has_concurrent_calls {
+        let message = "a held connection cannot carry several calls at once";
+        return Err(invalid(
+            &[Field("hold_connection")],
+            message,
+            "neither `parallel` nor `hedge`",
+        ));
+    }
+
+    let Some(fallback) = &dependency.fallback else { return Ok(()) };
+    require_dependency(service, &[Field("fallback")], fallback)?;
+    let message = "the fallbacks form a loop";
+    let expected = "a last one without a fallback";
+    require(!has_fallback_loop(service, index), &[Field("fallback")], message, expected)
 }
 
-fn check_call_order(part: &PartSpec) -> Checked {
-    for (index, name) in part.call_order.iter().enumerate() {
-        require_dependency(part, &[Field("call_order"), Item(index)], name)?;
+fn check_dependency_limits(dependency: &NeedSpec) -> Checked {
+    for (field, duration, min) in [
+        ("pool_timeout", dependency.pool_timeout, Span::ZERO),
+        ("deadline", dependency.deadline, Span::millis(1)),
+        ("max_retry_delay", dependency.max_retry_delay, Span::ZERO),
+        ("hedge", dependency.hedge, Span::ZERO),
+        ("idle_timeout", dependency.idle_timeout, Span::ZERO),
+    ] {
+        if let Some(duration) = duration {
+            check_duration(&[Field(field)], duration, min)?;
+        }
     }
-    let is_called = |name: &str, need: &NeedSpec| {
-        let mut of_kinds = part.kinds.iter().filter_map(|(_, kind)| kind.times.get(name));
-        !need.times.is_never() || of_kinds.any(|times| !times.is_never())
-    };
-    let is_listed = |name: &str| part.call_order.iter().any(|step| step == name);
-    match part.needs.iter().find(|(name, need)| is_called(name, need) && !is_listed(name)) {
-        Some((name, _)) => require(
-            part.call_order.is_empty(),
-            &[Field("call_order")],
-            format!("`{name}` is missing from the order"),
-            "every dependency whose `per_request` is not 0",
-        ),
-        None => Ok(()),
+    if let Some(max_depth) = dependency.max_depth {
+        check_range(&[Field("max_depth")], max_depth.into(), 1..=100)?;
     }
+    Ok(())
 }
 
-fn check_liveness(part: &PartSpec) -> Checked {
-    let Some(probe) = &part.liveness else { return Ok(()) };
+/// Returns whether the chain of fallbacks from a dependency is longer than the list of
+/// dependencies, which means that it loops.
+fn has_fallback_loop(service: &PartSpec, dependency: usize) -> bool {
+    let mut chain = iter::successors(Some(dependency), |&failed| service.fallback_of(failed));
+    chain.nth(service.needs.len()).is_some()
+}
+
+/// If a service has a call order, checks that it lists every dependency that a request can call.
+fn check_call_order(service: &PartSpec) -> Checked {
+    if service.call_order.is_empty() {
+        return Ok(());
+    }
+    for (index, name) in service.call_order.iter().enumerate() {
+        require_dependency(service, &[Field("call_order"), Item(index)], name)?;
+    }
+
+    for (name, dependency) in service.needs.iter() {
+        // A dependency is called if the default request type or any named type calls it.
+        let mut overrides = service.kinds.iter().filter_map(|(_, kind)| kind.times.get(name));
+        let is_called = !dependency.times.is_never() || overrides.any(|times| !times.is_never());
+        let is_listed = service.call_order.iter().any(|step| step == name);
+        if is_called && !is_listed {
+            return Err(invalid(
+                &[Field("call_order")],
+                format!("`{name}` is missing from the order"),
+                "every dependency whose `per_request` is not 0",
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn check_liveness(service: &PartSpec) -> Checked {
+    let Some(probe) = &service.liveness else { return Ok(()) };
     let path = |field| [Field("liveness"), Field(field)];
     let message = "operators have no process to restart";
-    require(part.repairs.is_none(), &[Field("liveness")], message, "`liveness` or `repairs`")?;
+    require(!service.is_operator_team(), &[Field("liveness")], message, "`liveness` or `repairs`")?;
     for (index, name) in probe.depends_on.iter().enumerate() {
-        require_dependency(part, &[Field("liveness"), Field("depends_on"), Item(index)], name)?;
+        require_dependency(service, &[Field("liveness"), Field("depends_on"), Item(index)], name)?;
     }
     check_duration(&path("interval"), probe.interval, INTERVAL_MIN)?;
     check_duration(&path("timeout"), probe.timeout, Span::millis(1))?;
@@ -144,31 +170,33 @@ fn check_liveness(part: &PartSpec) -> Checked {
     check_range(&path("failure_threshold"), probe.failure_threshold.into(), 1..=100)
 }
 
-fn check_message_queue(part: &PartSpec) -> Checked {
-    let Some(queue) = &part.message_queue else { return Ok(()) };
-    let path = |field| [Field("message_queue"), Field(field)];
-    let (whole, message) = ([Field("message_queue")], "this message queue has no consumer");
-    require(!part.needs.is_empty(), &whole, message, "a `depends_on` field")?;
-    let is_plain = part.keeps.is_none() && part.autoscale.is_none();
+fn check_message_queue(service: &PartSpec) -> Checked {
+    let Some(queue) = &service.message_queue else { return Ok(()) };
+    let queue_path = [Field("message_queue")];
+    let message = "this message queue has no consumer";
+    require(!service.needs.is_empty(), &queue_path, message, "a `depends_on` field")?;
+
+    let is_only_a_queue = service.cache().is_none() && service.autoscale.is_none();
     let message = "a message queue can neither cache nor be autoscaled";
-    require(is_plain, &whole, message, "`cache` and `autoscale` on its consumers")?;
+    require(is_only_a_queue, &queue_path, message, "`cache` and `autoscale` on its consumers")?;
+
+    let path = |field| [Field("message_queue"), Field(field)];
     check_duration(&path("visibility_timeout"), queue.visibility_timeout, INTERVAL_MIN)?;
     check_duration(&path("max_age"), queue.max_age, Span::ZERO)?;
+    // An optional limit that is not set is replaced by a value that passes its check.
     check_duration(&path("ttl"), queue.ttl.unwrap_or_default(), Span::ZERO)?;
     check_range(&path("capacity"), queue.capacity, 1..=10_000_000)?;
     check_range(&path("max_in_flight"), queue.max_in_flight.unwrap_or(1), 1..=100_000)?;
     check_range(&path("max_deliveries"), queue.max_deliveries.unwrap_or(1).into(), 1..=1_000)
 }
 
-fn check_autoscale(part: &PartSpec) -> Checked {
-    let Some(scale) = &part.autoscale else { return Ok(()) };
+fn check_autoscale(service: &PartSpec) -> Checked {
+    let Some(scale) = &service.autoscale else { return Ok(()) };
     let path = |field| [Field("autoscale"), Field(field)];
-    check_range(&[Field("copies")], part.copies.into(), 1..=AUTOSCALED_MAX)?;
-    check_range(
-        &path("max_replicas"),
-        scale.max_replicas.into(),
-        part.copies.into()..=AUTOSCALED_MAX,
-    )?;
+    let min_instances = u32::from(service.copies);
+    check_range(&[Field("copies")], min_instances, 1..=AUTOSCALED_MAX)?;
+    check_range(&path("max_replicas"), scale.max_replicas.into(), min_instances..=AUTOSCALED_MAX)?;
+
     let message = "no number of instances reaches a utilisation of 0";
     require(scale.target > Rate::NEVER, &path("target"), message, "a fraction such as 0.8")?;
     check_duration(&path("interval"), scale.interval, Span::secs(1))?;

@@ -1,10 +1,14 @@
 //! Byzantine message forgery and bit flips for Multi-Paxos.
+//!
+//! The simulator calls `forge` for a message that a Byzantine node is about to send, and `flip_bit`
+//! to corrupt a node's memory, its disk or a message. `bit` is a random number that selects the
+//! value and the bit.
 
 use super::MultiPaxos;
+use super::event_handlers::NO_SLOT;
 use super::message::{Entries, Entry, Message};
 use super::state::Log;
-use crate::protocols::common::kv_store;
-use crate::protocols::common::kv_store::Command;
+use crate::protocols::common::kv_store::{self, Command};
 use crate::sim::{Flip, LieKind};
 
 /// Bit set in a request's serial number to forge an ID that no client uses.
@@ -19,33 +23,36 @@ const FORGED_SERIAL_BIT: u32 = 1 << 31;
 pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
     if lie_kind == LieKind::Denial {
         return match *msg {
-            Message::Promise { ballot, .. } | Message::Refusal { ballot, slot: 0, .. } => {
+            // A refusal without a slot rejects a `Prepare` or a heartbeat, and becomes an empty
+            // promise. One with a slot rejects an `Accept`, and becomes an acceptance.
+            Message::Promise { ballot, .. } | Message::Refusal { ballot, slot: NO_SLOT, .. } => {
                 Some(Message::Promise { ballot, decided: 0, accepted: Entries::NONE })
             }
             Message::Refusal { ballot, slot, .. } => Some(Message::Accepted { ballot, slot }),
             _ => None,
         };
     }
-    let other = |entries: &Entries| -> Entries {
-        let entries = entries.as_slice().iter();
-        entries
-            .map(|(slot, entry)| {
-                (*slot, Entry { command: fabricate_command(entry.command), ..*entry })
-            })
-            .collect()
-    };
     match msg {
-        Message::Promise { ballot, decided, accepted } => {
-            Some(Message::Promise { ballot: *ballot, decided: *decided, accepted: other(accepted) })
-        }
+        Message::Promise { ballot, decided, accepted } => Some(Message::Promise {
+            ballot: *ballot,
+            decided: *decided,
+            accepted: fabricate_entries(accepted),
+        }),
         Message::Accept { ballot, slot, command } => Some(Message::Accept {
             ballot: *ballot,
             slot: *slot,
             command: fabricate_command(*command),
         }),
-        Message::Teach { entries } => Some(Message::Teach { entries: other(entries) }),
+        Message::Teach { entries } => Some(Message::Teach { entries: fabricate_entries(entries) }),
         _ => None,
     }
+}
+
+fn fabricate_entries(entries: &Entries) -> Entries {
+    let entries = entries.as_slice().iter();
+    entries
+        .map(|&(slot, entry)| (slot, Entry { command: fabricate_command(entry.command), ..entry }))
+        .collect()
 }
 
 /// Fabricates a command with a value and request ID that no client used.
@@ -55,15 +62,23 @@ fn fabricate_command(command: Option<Command>) -> Option<Command> {
     Some(command)
 }
 
-/// Flips a bit of a value in the store, the log or a message.
+/// Flips a bit of a value in the store, the log or a message. In memory, the log is hit only if the
+/// store is empty. Returns `false` if the target contains no value.
 pub(super) fn flip_bit(what: Flip<'_, MultiPaxos>, bit: u64) -> bool {
     match what {
-        Flip::State(state) => state.store.flip(bit) || flip_log(&mut state.log, bit),
+        Flip::State(state) => {
+            let flipped_store = state.store.flip(bit);
+            if flipped_store {
+                return true;
+            }
+            flip_log(&mut state.log, bit)
+        }
         Flip::Stable(stable) => flip_log(&mut stable.log, bit),
         Flip::Msg(Message::Accept { command: Some(command), .. }) => {
             kv_store::flip_one(std::iter::once(command), bit)
         }
         Flip::Msg(Message::Promise { accepted: entries, .. } | Message::Teach { entries }) => {
+            // Clones of a message share their entries, so change a copy.
             let mut copy = entries.as_slice().to_vec();
             let commands = copy.iter_mut().filter_map(|(_, entry)| entry.command.as_mut());
             let flipped = kv_store::flip_one(commands, bit);
@@ -76,11 +91,15 @@ pub(super) fn flip_bit(what: Flip<'_, MultiPaxos>, bit: u64) -> bool {
     }
 }
 
+/// Flips a bit in one of the log's writes. Returns `false` if there is none.
 fn flip_log(log: &mut Log, bit: u64) -> bool {
-    let writes = |entry: &Entry| entry.command.as_ref().is_some_and(Command::writes);
-    let count = log.values().filter(|entry| writes(entry)).count() as u64;
-    let picked = bit.checked_rem(count).unwrap_or(0) as usize;
-    let slot = log.iter().filter(|(_, entry)| writes(entry)).nth(picked).map(|(slot, _)| *slot);
-    let command = slot.and_then(|slot| log.get_mut(&slot)).and_then(|entry| entry.command.as_mut());
-    kv_store::flip_one(command.into_iter(), bit)
+    let writes =
+        log.iter().filter(|(_, entry)| entry.command.as_ref().is_some_and(Command::writes));
+    let slots: Vec<u64> = writes.map(|(slot, _)| *slot).collect();
+    if slots.is_empty() {
+        return false;
+    }
+    let slot = slots[(bit % slots.len() as u64) as usize];
+    let Some(entry) = log.get_mut(&slot) else { return false };
+    kv_store::flip_one(entry.command.iter_mut(), bit)
 }

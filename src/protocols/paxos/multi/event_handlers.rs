@@ -1,4 +1,12 @@
 //! A Multi-Paxos node's event dispatch, shared helpers and acceptor rules.
+//!
+//! Section numbers refer to "Paxos Made Simple". The outbox's `react`, `ignore`, `count` and
+//! `decide` only record in the trace what the node did and why.
+//!
+//! The leader runs phase 1 once, for all slots of the log, and then phase 2 for each slot. As an
+//! acceptor, this node answers `Prepare` with `Promise`, and `Accept` with `Accepted`, unless it
+//! has promised a higher ballot. The proposer's handlers are in `leader.rs`, and the learner's in
+//! `learner.rs`.
 
 use smallvec::SmallVec;
 
@@ -6,8 +14,10 @@ use super::message::{Entries, Entry, Message};
 use super::state::{Delta, SelfAcceptance, State};
 use super::{AHEAD_MAX, ENTRIES_MAX, MultiPaxos, Timer};
 use crate::protocols::paxos::Ballot;
-use crate::sim::DecisionKind;
-use crate::sim::{Address, Event, Outbox, ProtocolEvent, Reaction, Reason, Role, WriteId};
+use crate::sim::{Address, DecisionKind, Event, Outbox, ProtocolEvent, Reaction, Reason, Role};
+
+/// The slot in a `Refusal` of a message that is not about one slot.
+pub(super) const NO_SLOT: u64 = 0;
 
 /// A node's configuration, state and outbox, borrowed while it handles one event. Also collects the
 /// changes to write to disk.
@@ -35,7 +45,7 @@ impl<'a> Step<'a> {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Election) => self.on_election_timeout(),
-            Event::Timeout(Timer::Heartbeat) => self.heartbeat_due(),
+            Event::Timeout(Timer::Heartbeat) => self.on_heartbeat_timer(),
             Event::Request { call, op } => self.on_client_request(call, op),
             Event::Saved(write_id) => self.on_saved(write_id),
         }
@@ -44,20 +54,22 @@ impl<'a> Step<'a> {
 
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.paxos.nodes) else { return };
-        if !self.state.suspected.is_empty() && self.state.suspected.remove(&from) {
+        // Any message shows that its sender is alive.
+        if self.state.suspected.contains(&from) {
+            self.state.suspected.remove(&from);
             self.out.note(ProtocolEvent::Trusts(from));
         }
         match msg {
-            Message::Prepare { ballot, first } => self.handle_prepare(node, ballot, first),
+            Message::Prepare { ballot, first } => self.on_prepare(node, ballot, first),
             Message::Promise { ballot, decided, accepted } => {
                 self.on_promise(node, ballot, decided, &accepted);
             }
             Message::Accept { ballot, slot, command } => {
-                self.handle_accept(node, slot, Entry { ballot, command });
+                self.on_accept(node, slot, Entry { ballot, command });
             }
             Message::Accepted { ballot, slot } => self.on_accepted(node, ballot, slot),
             Message::Refusal { ballot, promised, .. } => self.on_refusal(ballot, promised),
-            Message::Learn { ballot, slot } => self.learn(ballot, slot),
+            Message::Learn { ballot, slot } => self.on_learn(ballot, slot),
             Message::Heartbeat { ballot, decided } => self.on_heartbeat(node, ballot, decided),
             Message::Ask { first } => self.send_catch_up(node, first),
             Message::Teach { entries } => self.on_catch_up(node, &entries),
@@ -86,32 +98,33 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Writes any pending changes to disk and returns the write's ID.
-    pub fn save(&mut self) -> Option<WriteId> {
+    /// Writes any pending changes to disk. A leader also remembers which of its own proposals the
+    /// write contains, so that it can count its acceptances once they are durable.
+    pub fn save(&mut self) {
         if !self.promise_unsaved && self.unsaved.is_empty() {
-            return None;
+            return;
         }
         self.promise_unsaved = false;
         let entries = std::mem::take(&mut self.unsaved);
-        let leads = self.state.role == Role::Leader;
+
+        let is_leader = self.state.role == Role::Leader;
         let ballot = self.state.ballot;
-        let own: SmallVec<[u64; 1]> = entries
+        let proposed_slots: SmallVec<[u64; 1]> = entries
             .iter()
-            .filter(|(_, entry)| leads && entry.ballot == ballot)
+            .filter(|(_, entry)| is_leader && entry.ballot == ballot)
             .map(|(slot, _)| *slot)
             .collect();
-        let (promised, decided) = (self.state.promised, self.state.decided);
-        let write_id = self.out.save(Delta { promised, decided, entries });
-        self.state.own.extend(own.into_iter().map(|slot| SelfAcceptance {
-            ticket: write_id,
-            ballot,
-            slot,
-        }));
-        Some(write_id)
+
+        let delta = Delta { promised: self.state.promised, decided: self.state.decided, entries };
+        let write_id = self.out.save(delta);
+        for slot in proposed_slots {
+            self.state.own.push_back(SelfAcceptance { ticket: write_id, ballot, slot });
+        }
     }
 
-    pub fn report_containment(&mut self, by: &'static str, from: u16) {
-        self.out.note(ProtocolEvent::Contained { by, from: Address::Node(from) });
+    /// Records in the trace that a message from node `from` had no effect because of its ballot.
+    pub fn report_ballot_check(&mut self, from: u16) {
+        self.out.note(ProtocolEvent::Contained { by: "ballot check", from: Address::Node(from) });
     }
 
     /// Changes this node's role and records the change in the trace.
@@ -129,16 +142,19 @@ impl<'a> Step<'a> {
 
     /// Phase 1b: promises `ballot` for all slots, and reports the entries accepted from slot
     /// `first` onwards (§3).
-    fn handle_prepare(&mut self, from: u16, ballot: Ballot, first: u64) {
+    fn on_prepare(&mut self, from: u16, ballot: Ballot, first: u64) {
         if !self.owns_ballot(ballot, from) {
             return self.out.ignore(Reason::Invalid);
         }
         if ballot < self.state.promised {
-            return self.refuse(from, ballot, 0);
+            return self.refuse(from, ballot, NO_SLOT);
         }
+        // The proposer lacks more decided entries than a promise may carry, so it must catch up
+        // before it gets a promise.
         if self.state.decided.saturating_sub(first) >= ENTRIES_MAX {
-            return self.send_catch_up(from, first); // The proposer must catch up first.
+            return self.send_catch_up(from, first);
         }
+
         self.promise(ballot);
         self.arm_election();
         self.save_before_sending();
@@ -149,9 +165,7 @@ impl<'a> Step<'a> {
             reported: accepted.as_slice().len(),
         });
         self.send(from, Message::Promise { ballot, decided, accepted });
-        if self.step_down_if_preempted(ballot) && !self.paxos.spec.back_off {
-            self.start_election();
-        }
+        self.step_down_or_retry(ballot);
     }
 
     /// Returns the entries accepted from slot `first` onwards.
@@ -161,7 +175,7 @@ impl<'a> Step<'a> {
     }
 
     /// Phase 2b: accepts the proposal unless a higher ballot was promised.
-    fn handle_accept(&mut self, from: u16, slot: u64, entry: Entry) {
+    fn on_accept(&mut self, from: u16, slot: u64, entry: Entry) {
         let ballot = entry.ballot;
         if !self.owns_ballot(ballot, from) {
             return self.out.ignore(Reason::Invalid);
@@ -172,18 +186,24 @@ impl<'a> Step<'a> {
         self.promise(ballot);
         self.follow_leader(from, ballot);
         if slot == 0 || slot > self.state.decided + AHEAD_MAX {
-            return self.out.ignore(Reason::OutOfRange); // Too far behind; the next heartbeat starts a catch-up.
+            // Slots start at 1, so 0 is invalid. Otherwise this node is too far behind, and the
+            // next heartbeat starts a catch-up.
+            return self.out.ignore(Reason::OutOfRange);
         }
+
         self.accept(slot, entry);
         self.save_before_sending();
         self.out.react(Reaction::Accepts { ballot: ballot.0, slot: Some(slot) });
         self.send(from, Message::Accepted { ballot, slot });
     }
 
+    /// Raises the promised ballot to `ballot`, if that is higher. The change is written by the next
+    /// `save`, and appears in the trace as a vote for the ballot's owner.
     pub fn promise(&mut self, ballot: Ballot) {
-        self.state.heard = self.state.heard.max(ballot);
+        self.state.observe_ballot(ballot);
         if ballot > self.state.promised {
-            (self.state.promised, self.promise_unsaved) = (ballot, true);
+            self.state.promised = ballot;
+            self.promise_unsaved = true;
             if let Some(owner) = ballot.owner(self.paxos.nodes) {
                 let candidate = Address::Node(owner);
                 self.out.note(ProtocolEvent::Voted { epoch: ballot.0, candidate });
@@ -193,21 +213,23 @@ impl<'a> Step<'a> {
 
     /// Stores an entry that was accepted or learnt to be chosen.
     pub fn accept(&mut self, slot: u64, entry: Entry) {
-        let before = self.state.log.insert(slot, entry);
-        if before == Some(entry) {
+        let previous = self.state.log.insert(slot, entry);
+        if previous == Some(entry) {
             return;
         }
         self.unsaved.push((slot, entry));
-        if slot <= self.state.decided && before.is_none_or(|before| before.command != entry.command)
-        {
+
+        let changes_command = previous.is_none_or(|previous| previous.command != entry.command);
+        if slot <= self.state.decided && changes_command {
             // An already decided slot was overwritten, which cannot happen in a correct run. Report
             // it, but do not roll back the command that was applied.
             self.out.note(ProtocolEvent::Other("decided slot overwritten", [slot, entry.ballot.0]));
         }
     }
 
+    /// Tells node `from` that this node has promised a ballot higher than `ballot`.
     pub fn refuse(&mut self, from: u16, ballot: Ballot, slot: u64) {
-        self.report_containment("ballot check", from);
+        self.report_ballot_check(from);
         self.out.decide(DecisionKind::LowBallot { proposer: Address::Node(from), accepts: false });
         let promised = self.state.promised;
         self.send(from, Message::Refusal { ballot, promised, slot });

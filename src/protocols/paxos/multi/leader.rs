@@ -1,5 +1,15 @@
 //! The Multi-Paxos proposer: leader election (phase 1, once for all slots) and command replication
 //! (phase 2).
+//!
+//! Section numbers refer to "Paxos Made Simple". The outbox's `react`, `ignore`, `count` and
+//! `decide` only record in the trace what the node did and why.
+//!
+//! A follower whose election timer expires becomes a candidate and sends `Prepare`. With a quorum
+//! of promises it becomes leader, and first proposes again what those promises reported. It then
+//! puts each client request into the next slot of the log, and sends `Accept`. The proposal is
+//! *open* until a quorum has accepted it, and then *chosen*. `State::decided` is the slot up to
+//! which all are chosen. A candidate or leader that sees a higher ballot is *preempted*, and steps
+//! down.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +17,13 @@ use super::event_handlers::Step;
 use super::message::{Entries, Entry, Message};
 use super::state::Open;
 use super::{AHEAD_MAX, OPEN_MAX, RESENT_MAX, Timer};
-use crate::protocols::common::kv_store::ordering;
-use crate::protocols::common::kv_store::{Applied, Command};
+use crate::protocols::common::kv_store::{Applied, Command, append_reaction};
 use crate::protocols::common::vote_set::Voters;
 use crate::protocols::paxos::Ballot;
 use crate::sim::{
-    Address, CallId, Counted, Op, Outcome, ProtocolEvent, Reaction, Reason, Role, WriteId,
+    Address, Awaited, CallId, Counted, DecisionKind, Op, Outcome, Peers, ProtocolEvent, Reaction,
+    Reason, Role, WriteId,
 };
-use crate::sim::{Awaited, DecisionKind, Peers};
 
 impl Step<'_> {
     // Phase 1: leader election.
@@ -42,20 +51,21 @@ impl Step<'_> {
     /// first, so that it is not reused after a restart (§2.5).
     pub(super) fn start_election(&mut self) {
         self.arm_election();
-        let above = self.state.heard.max(self.state.promised);
-        let Some(ballot) = above.next(self.state.me, self.paxos.nodes) else { return };
+        let Some(ballot) = self.state.next_ballot(self.paxos.nodes) else { return };
         self.state.ballot = ballot;
-        (self.state.promises, self.state.reported) = (Voters::default(), BTreeMap::new());
+        self.state.promises = Voters::default();
+        self.state.reported = BTreeMap::new();
         self.set_role(Role::Candidate, ballot);
+
         self.promise(ballot);
         self.save_before_sending();
         let first = self.state.decided + 1;
         self.send_to_others(&Message::Prepare { ballot, first });
+
         // Count this node's own promise now, although it may not be on disk yet. This is safe:
         // `Prepare` is held back until the promise is on disk, so no peer can reply before then.
-        let (me, decided, accepted) =
-            (self.state.me, self.state.decided, self.accepted_from(first));
-        self.on_promise(me, ballot, decided, &accepted);
+        let accepted = self.accepted_from(first);
+        self.on_promise(self.state.me, ballot, self.state.decided, &accepted);
     }
 
     /// Arms the election timer with a randomised timeout.
@@ -71,73 +81,99 @@ impl Step<'_> {
         decided: u64,
         accepted: &Entries,
     ) {
+        // Ignore a promise for another ballot, or one that arrives after this node stepped down.
         if ballot != self.state.ballot || self.state.role == Role::Follower {
             self.out.ignore(Reason::late(ballot.0, self.state.promised.0, Reason::NotWaiting));
-            return self.report_containment("ballot check", from);
+            return self.report_ballot_check(from);
         }
         if self.state.role == Role::Leader {
             return self.out.ignore(Reason::HasQuorum);
         }
-        let highest = self.state.decided + 2 * AHEAD_MAX;
-        if decided > highest || accepted.as_slice().iter().any(|(slot, _)| *slot > highest) {
-            return self.out.ignore(Reason::OutOfRange); // A correct acceptor cannot be this far ahead.
+        // Reject a promise that no correct acceptor can send. One that promises has decided at most
+        // `ENTRIES_MAX` slots more than this node, and has accepted at most `AHEAD_MAX` beyond
+        // those. The sum is less than twice `AHEAD_MAX`.
+        let slot_max = self.state.decided + 2 * AHEAD_MAX;
+        if decided > slot_max || accepted.as_slice().iter().any(|(slot, _)| *slot > slot_max) {
+            return self.out.ignore(Reason::OutOfRange);
         }
+
         // The promise says that all slots up to `decided` are decided. Mark them as chosen, so that
         // this node does not propose them again.
         self.learn_decided(accepted, decided);
+        // For each later slot, keep the reported proposal with the highest ballot (P2c, §2.2).
         for (slot, entry) in accepted.as_slice().iter().filter(|(slot, _)| *slot > decided) {
-            let known = self.state.reported.entry(*slot).or_insert(*entry);
-            if known.ballot < entry.ballot {
-                *known = *entry;
+            let highest = self.state.reported.entry(*slot).or_insert(*entry);
+            if highest.ballot < entry.ballot {
+                *highest = *entry;
             }
         }
+
+        let quorum = self.paxos.quorums().prepare;
         self.state.promises.insert(from);
-        if self.state.promises.count() >= self.paxos.quorums().prepare {
+        if self.state.promises.count() >= quorum {
             self.become_leader();
         }
-        self.out.count(
-            Counted::Promises,
-            self.state.promises.count(),
-            self.paxos.quorums().prepare,
-        );
+        self.out.count(Counted::Promises, self.state.promises.count(), quorum);
     }
 
-    /// Becomes leader after a quorum of promises. Re-proposes the reported values and fills the
-    /// gaps between them with no-ops (§3).
+    /// Becomes leader after a quorum of promises.
     fn become_leader(&mut self) {
-        let ballot = self.state.ballot;
-        self.set_role(Role::Leader, ballot);
+        self.set_role(Role::Leader, self.state.ballot);
         self.state.leader = Some(self.state.me);
         self.state.open = BTreeMap::new();
         self.out.disarm(Timer::Election);
         self.arm_heartbeat();
-        let decided = self.state.decided;
-        let mut reported = std::mem::take(&mut self.state.reported);
-        let last = reported.last_key_value().map_or(0, |(slot, _)| *slot).max(decided);
-        let last = self.state.chosen.last().map_or(last, |slot| last.max(*slot));
-        self.state.next = last + 1;
-        self.out.decide(DecisionKind::RecoversLog { last });
-        for slot in decided + 1..=last {
-            if self.state.chosen.contains(&slot) {
-                continue;
-            }
-            if !reported.contains_key(&slot) {
-                self.out.react(Reaction::FillsGap { slot });
-            }
-            let command = reported.remove(&slot).and_then(|entry| entry.command);
-            self.propose(slot, command);
-        }
+
+        self.recover_log();
         // Send a heartbeat now, so that followers learn of the new leader without waiting for the
         // timer.
         self.send_heartbeat();
         self.persist_proposals();
     }
 
-    /// Steps down if this node is a candidate or leader whose own ballot is lower than `ballot`.
-    /// Returns `true` only if it stepped down and was a candidate, not a leader.
-    pub(super) fn step_down_if_preempted(&mut self, ballot: Ballot) -> bool {
-        if self.state.role == Role::Follower || self.state.ballot >= ballot {
-            return false;
+    /// Proposes again the values that the promises reported, and fills the gaps between them with
+    /// no-ops (§3).
+    fn recover_log(&mut self) {
+        let decided = self.state.decided;
+        let reported = std::mem::take(&mut self.state.reported);
+        let last_reported = reported.last_key_value().map_or(0, |(slot, _)| *slot);
+        let last_chosen = self.state.chosen.last().copied().unwrap_or(0);
+        let last = decided.max(last_reported).max(last_chosen);
+        self.state.next = last + 1;
+        self.out.decide(DecisionKind::RecoversLog { last });
+
+        for slot in decided + 1..=last {
+            if self.state.chosen.contains(&slot) {
+                continue;
+            }
+            if let Some(entry) = reported.get(&slot) {
+                self.propose(slot, entry.command);
+            } else {
+                self.out.react(Reaction::FillsGap { slot });
+                self.propose(slot, None);
+            }
+        }
+    }
+
+    /// Returns whether this node is a candidate or leader whose own ballot is lower than `ballot`.
+    fn is_preempted_by(&self, ballot: Ballot) -> bool {
+        self.state.role != Role::Follower && self.state.ballot < ballot
+    }
+
+    /// Steps down if `ballot` preempts this node. If `back_off` is off, a preempted candidate then
+    /// starts another election at once.
+    pub(super) fn step_down_or_retry(&mut self, ballot: Ballot) {
+        let is_preempted_candidate =
+            self.is_preempted_by(ballot) && self.state.role != Role::Leader;
+        self.step_down_if_preempted(ballot);
+        if is_preempted_candidate && !self.paxos.spec.back_off {
+            self.start_election();
+        }
+    }
+
+    pub(super) fn step_down_if_preempted(&mut self, ballot: Ballot) {
+        if !self.is_preempted_by(ballot) {
+            return;
         }
         let was_leader = self.state.role == Role::Leader;
         if let Some(rival) = ballot.owner(self.paxos.nodes).map(Address::Node) {
@@ -147,6 +183,7 @@ impl Step<'_> {
                 DecisionKind::Preempted(rival)
             });
         }
+
         self.state.open = BTreeMap::new();
         self.state.reported = BTreeMap::new();
         if self.state.leader == Some(self.state.me) {
@@ -157,19 +194,18 @@ impl Step<'_> {
             self.out.disarm(Timer::Heartbeat);
         }
         self.arm_election();
-        !was_leader
     }
 
     /// Handles a `Refusal`: an acceptor has promised a higher ballot.
     pub(super) fn on_refusal(&mut self, ballot: Ballot, promised: Ballot) {
-        let is_real = promised.owner(self.paxos.nodes).is_some();
-        if !is_real || ballot != self.state.ballot || self.state.role == Role::Follower {
+        let is_valid = promised.owner(self.paxos.nodes).is_some();
+        // Ignore a refusal that names an impossible ballot, or that rejects a ballot which this
+        // node is no longer using.
+        if !is_valid || ballot != self.state.ballot || self.state.role == Role::Follower {
             return self.out.ignore(Reason::NotWaiting);
         }
-        self.state.heard = self.state.heard.max(promised);
-        if self.step_down_if_preempted(promised) && !self.paxos.spec.back_off {
-            self.start_election();
-        }
+        self.state.observe_ballot(promised);
+        self.step_down_or_retry(promised);
     }
 
     // Phase 2: replicating commands.
@@ -190,6 +226,7 @@ impl Step<'_> {
     fn persist_proposals(&mut self) {
         self.save();
         if !self.paxos.spec.sync_first {
+            // The highest possible ID makes every pending write count as complete.
             self.on_saved(WriteId(u64::MAX));
         }
     }
@@ -197,10 +234,11 @@ impl Step<'_> {
     /// Handles a completed disk write. The leader's own acceptance of each proposal in that write
     /// is now durable, so it is counted towards the quorum.
     pub(super) fn on_saved(&mut self, write_id: WriteId) {
-        while let Some(own) = self.state.own.pop_front_if(|own| own.ticket <= write_id) {
-            let me = self.state.me;
-            if own.ballot == self.state.ballot && self.state.role == Role::Leader {
-                self.on_accepted(me, own.ballot, own.slot);
+        while let Some(acceptance) =
+            self.state.own.pop_front_if(|pending| pending.ticket <= write_id)
+        {
+            if acceptance.ballot == self.state.ballot && self.state.role == Role::Leader {
+                self.on_accepted(self.state.me, acceptance.ballot, acceptance.slot);
             }
         }
     }
@@ -209,14 +247,16 @@ impl Step<'_> {
     pub(super) fn on_accepted(&mut self, from: u16, ballot: Ballot, slot: u64) {
         if ballot != self.state.ballot || self.state.role != Role::Leader {
             self.out.ignore(Reason::late(ballot.0, self.state.promised.0, Reason::NotWaiting));
-            return self.report_containment("ballot check", from);
+            return self.report_ballot_check(from);
         }
         let Some(open) = self.state.open.get_mut(&slot) else {
             return self.out.ignore(Reason::HasQuorum);
         };
+
+        let quorum = self.paxos.quorums().accept;
         open.accepted.insert(from);
-        self.out.count(Counted::Acceptances, open.accepted.count(), self.paxos.quorums().accept);
-        if open.accepted.count() >= self.paxos.quorums().accept {
+        self.out.count(Counted::Acceptances, open.accepted.count(), quorum);
+        if open.accepted.count() >= quorum {
             self.state.open.remove(&slot);
             self.mark_chosen(slot);
             self.send_to_others(&Message::Learn { ballot, slot });
@@ -231,33 +271,35 @@ impl Step<'_> {
     }
 
     fn send_heartbeat(&mut self) {
-        let (ballot, decided) = (self.state.ballot, self.state.decided);
-        self.send_to_others(&Message::Heartbeat { ballot, decided });
+        let heartbeat =
+            Message::Heartbeat { ballot: self.state.ballot, decided: self.state.decided };
+        self.send_to_others(&heartbeat);
     }
 
-    /// Sends a heartbeat, and retransmits any proposal that was sent before the previous heartbeat
-    /// and is still not chosen.
-    pub(super) fn heartbeat_due(&mut self) {
+    pub(super) fn on_heartbeat_timer(&mut self) {
         if self.state.role != Role::Leader {
             return;
         }
         self.arm_heartbeat();
         self.send_heartbeat();
-        let ballot = self.state.ballot;
-        let mut to_resend: Vec<(u64, Voters)> = Vec::new();
-        for (slot, open) in &mut self.state.open {
-            if std::mem::replace(&mut open.old, true) && to_resend.len() < RESENT_MAX {
-                to_resend.push((*slot, open.accepted.clone()));
-            }
+        self.resend_overdue_proposals();
+        // Any proposal that is still open at the next heartbeat will be overdue.
+        for proposal in self.state.open.values_mut() {
+            proposal.old = true;
         }
-        for (slot, accepted) in to_resend {
-            let Some(command) = self.state.log.get(&slot).map(|entry| entry.command) else {
-                continue;
-            };
-            let me = self.state.me;
-            let silent = |node: &u16| *node != me && !accepted.contains(*node);
-            for node in (1..=self.paxos.nodes).filter(silent) {
-                self.send(node, Message::Accept { ballot, slot, command });
+    }
+
+    /// Retransmits the proposals that were sent before the previous heartbeat and are still not
+    /// chosen, to the nodes that have not accepted them.
+    fn resend_overdue_proposals(&mut self) {
+        let ballot = self.state.ballot;
+        let overdue = self.state.open.iter().filter(|(_, proposal)| proposal.old);
+        for (&slot, proposal) in overdue.take(RESENT_MAX) {
+            let Some(&Entry { command, .. }) = self.state.log.get(&slot) else { continue };
+            for node in 1..=self.paxos.nodes {
+                if node != self.state.me && !proposal.accepted.contains(node) {
+                    self.out.send(Address::Node(node), Message::Accept { ballot, slot, command });
+                }
             }
         }
     }
@@ -271,10 +313,12 @@ impl Step<'_> {
             let leader = self.state.leader_address();
             return self.out.answer(call, Outcome::Redirect(leader));
         }
-        let once = self.paxos.spec.idempotency;
-        if once && let Some(before) = self.state.store.known(call) {
+        let deduplicates = self.paxos.spec.idempotency;
+        // Answer a retry of an applied request from the store, without proposing it again. If the
+        // store has forgotten the outcome, the client gets no response.
+        if deduplicates && let Some(earlier_result) = self.state.store.known(call) {
             self.out.ignore_duplicate(call);
-            if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = before {
+            if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = earlier_result {
                 self.out.answer(call, outcome);
             }
             return;
@@ -282,10 +326,11 @@ impl Step<'_> {
         if self.state.next > self.state.decided + OPEN_MAX {
             return self.out.ignore(Reason::Full); // Drop the request; the client will retry.
         }
+
         let slot = self.state.next;
         self.state.next += 1;
-        let command = Command { call, op, once };
-        self.out.react(ordering(command, slot, |slot| self.state.log.get(&slot)?.command));
+        let command = Command { call, op, once: deduplicates };
+        self.out.react(append_reaction(command, slot, |slot| self.state.log.get(&slot)?.command));
         self.propose(slot, Some(command));
         self.persist_proposals();
     }

@@ -1,43 +1,64 @@
 //! The Multi-Paxos learner: learning chosen values, catching up, and applying commands to the
 //! store.
+//!
+//! A slot is *chosen* once a quorum has accepted its entry. `State::decided` is the slot up to
+//! which all are chosen and applied, and `State::chosen` holds the chosen slots beyond a gap.
+//!
+//! A follower learns that a slot is chosen from the leader's `Learn` or heartbeat. If it lacks the
+//! entry, it *catches up*: it sends `Ask`, and receives a batch of decided entries in `Teach`. The
+//! outbox's `react`, `ignore`, `ignore_duplicate` and `apply_again` only record in the trace what
+//! the node did and why. Of several calls to `react` for one event, the first counts.
 
-use super::event_handlers::Step;
+use super::event_handlers::{NO_SLOT, Step};
 use super::message::{Entries, Message};
 use super::{AHEAD_MAX, TAUGHT_MAX};
 use crate::protocols::common::kv_store::Applied;
 use crate::protocols::paxos::Ballot;
-use crate::sim::{Address, ProtocolEvent, Reaction, Reason, Role};
+use crate::sim::{CallId, ProtocolEvent, Reaction, Reason, Role};
 
 impl Step<'_> {
     /// Marks a slot's entry as chosen, and applies all chosen slots up to the first gap.
     pub(super) fn mark_chosen(&mut self, slot: u64) {
+        // `AHEAD_MAX` bounds the set, so that a Byzantine node cannot exhaust this node's memory.
         if slot > self.state.decided && slot <= self.state.decided + AHEAD_MAX {
             self.state.chosen.insert(slot);
         }
         while self.state.chosen.first() == Some(&(self.state.decided + 1)) {
-            if !self.paxos.spec.idempotency
-                && let Some(command) =
-                    self.state.log.get(&(self.state.decided + 1)).and_then(|it| it.command)
-                && self.state.store.would_repeat(&command)
-            {
-                self.out.apply_again(command.call);
-            }
+            self.report_if_next_write_repeats();
             let Some((entry, applied)) = self.state.apply_next() else { break };
             self.state.chosen.pop_first();
             self.out.note(ProtocolEvent::Decided { slot: self.state.decided, entry: entry.slot() });
-            let Some(command) = entry.command.filter(|_| self.state.role == Role::Leader) else {
-                continue;
-            };
-            // Send the result to the client. Only the leader reaches this point. If the client sent
-            // its request to an earlier leader, it will retry with the current one.
-            match applied {
-                Some(Applied::Fresh(outcome)) => self.out.answer(command.call, outcome),
-                Some(Applied::Duplicate(outcome)) => {
-                    self.out.ignore_duplicate(command.call);
-                    self.out.answer(command.call, outcome);
-                }
-                _ => {}
+
+            // Only the leader responds. If the client sent its request to an earlier leader, it
+            // will retry with the current one.
+            if self.state.role == Role::Leader
+                && let Some(command) = entry.command
+                && let Some(applied) = applied
+            {
+                self.respond(command.call, applied);
             }
+        }
+    }
+
+    /// Records in the trace if applying the next slot makes a write take effect a second time.
+    fn report_if_next_write_repeats(&mut self) {
+        if !self.paxos.spec.idempotency
+            && let Some(entry) = self.state.log.get(&(self.state.decided + 1))
+            && let Some(command) = entry.command
+            && self.state.store.would_repeat(&command)
+        {
+            self.out.apply_again(command.call);
+        }
+    }
+
+    fn respond(&mut self, call: CallId, applied: Applied) {
+        match applied {
+            Applied::Fresh(outcome) => self.out.answer(call, outcome),
+            Applied::Duplicate(outcome) => {
+                self.out.ignore_duplicate(call);
+                self.out.answer(call, outcome);
+            }
+            Applied::Forgotten => {}
         }
     }
 
@@ -45,7 +66,7 @@ impl Step<'_> {
     /// chosen. The message carries no value, so the slot is marked as chosen only if this node
     /// accepted it in the same ballot. A leader proposes one value per slot and ballot, so the
     /// accepted value is the chosen one.
-    pub(super) fn learn(&mut self, ballot: Ballot, slot: u64) {
+    pub(super) fn on_learn(&mut self, ballot: Ballot, slot: u64) {
         if self.state.log.get(&slot).is_some_and(|entry| entry.ballot == ballot) {
             self.out.react(Reaction::Learns { slot: Some(slot) });
             self.mark_chosen(slot);
@@ -61,9 +82,12 @@ impl Step<'_> {
             return self.out.ignore(Reason::Invalid);
         }
         if ballot < self.state.promised {
-            return self.refuse(from, ballot, 0);
+            return self.refuse(from, ballot, NO_SLOT);
         }
         self.follow_leader(from, ballot);
+
+        // An entry that was accepted in the leader's own ballot is the one that the leader decided.
+        // An entry from another ballot may differ, so stop there and ask for the rest.
         while self.state.decided < decided {
             let slot = self.state.decided + 1;
             match self.state.log.get(&slot) {
@@ -80,7 +104,7 @@ impl Step<'_> {
 
     /// Recognises `from` as the leader of `ballot` and resets the election timer.
     pub(super) fn follow_leader(&mut self, from: u16, ballot: Ballot) {
-        self.state.heard = self.state.heard.max(ballot);
+        self.state.observe_ballot(ballot);
         self.step_down_if_preempted(ballot);
         if self.state.role == Role::Follower {
             self.state.leader = Some(from);
@@ -91,39 +115,42 @@ impl Step<'_> {
     /// Sends a lagging node a batch of decided entries, starting at slot `first`.
     pub(super) fn send_catch_up(&mut self, to: u16, first: u64) {
         self.out.react(Reaction::HelpsCatchUp);
-        let upto = self.state.decided;
-        if first == 0 || first > upto {
+        let last = self.state.decided;
+        // Slots start at 1, and this node can supply only those that it has decided.
+        if first == 0 || first > last {
             return;
         }
-        let known = self.state.log.range(first..=upto).take(TAUGHT_MAX);
-        let entries: Entries = known.map(|(slot, entry)| (*slot, *entry)).collect();
+        let batch = self.state.log.range(first..=last).take(TAUGHT_MAX);
+        let entries: Entries = batch.map(|(slot, entry)| (*slot, *entry)).collect();
         self.send(to, Message::Teach { entries });
     }
 
-    /// Handles a catch-up batch, and requests another if the batch was full.
+    /// Handles a catch-up batch. If the batch was full, the sender may have more, so this node asks
+    /// again, provided that the batch brought it forward.
     pub(super) fn on_catch_up(&mut self, from: u16, entries: &Entries) {
         self.out.react(Reaction::CatchesUp);
-        let before = self.state.decided;
+        let decided_before = self.state.decided;
         self.learn_decided(entries, u64::MAX);
-        if self.state.decided > before && entries.as_slice().len() >= TAUGHT_MAX {
-            self.out.send(Address::Node(from), Message::Ask { first: self.state.decided + 1 });
+        if self.state.decided > decided_before && entries.as_slice().len() >= TAUGHT_MAX {
+            self.send(from, Message::Ask { first: self.state.decided + 1 });
         }
     }
 
-    /// Stores the decided `entries` received from another node, up to slot `upto`, and marks them
+    /// Stores the decided `entries` received from another node, up to slot `last`, and marks them
     /// as chosen. Also raises this node's promised ballot to each entry's ballot, so that a
     /// proposal with a lower ballot cannot overwrite the entry.
-    pub(super) fn learn_decided(&mut self, entries: &Entries, upto: u64) {
-        for (slot, entry) in entries.as_slice() {
-            if *slot > self.state.decided && *slot <= upto && !self.state.chosen.contains(slot) {
-                if *slot > self.state.decided + AHEAD_MAX {
-                    return;
-                }
-                self.promise(entry.ballot);
-                self.step_down_if_preempted(entry.ballot);
-                self.accept(*slot, *entry);
-                self.mark_chosen(*slot);
+    pub(super) fn learn_decided(&mut self, entries: &Entries, last: u64) {
+        for &(slot, entry) in entries.as_slice() {
+            if slot > last || self.state.is_chosen(slot) {
+                continue;
             }
+            if slot > self.state.decided + AHEAD_MAX {
+                return;
+            }
+            self.promise(entry.ballot);
+            self.step_down_if_preempted(entry.ballot);
+            self.accept(slot, entry);
+            self.mark_chosen(slot);
         }
     }
 }

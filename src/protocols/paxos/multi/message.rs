@@ -1,4 +1,8 @@
 //! Multi-Paxos messages, in protocol order.
+//!
+//! Nodes exchange [`Message`]s. The trace keeps only a summary of each: a `MessageKind`, which
+//! gives its name, its symbol on screen and the names of its fields, and up to four numbers.
+//! Section numbers refer to "Paxos Made Simple".
 
 use std::sync::Arc;
 

@@ -1,5 +1,7 @@
 //! Multi-Paxos: a replicated key-value store with one Paxos instance per log slot (§3).
 //!
+//! The `paxos` module explains the two phases. Section numbers refer to "Paxos Made Simple".
+//!
 //! | File | Contents |
 //! |---|---|
 //! | `message.rs` | messages, in protocol order |
@@ -59,7 +61,7 @@ pub use state::{Delta, Log, Open, SelfAcceptance, Stable, State};
 use super::Quorums;
 #[doc(hidden)]
 pub use crate::compat::types::protocols_paxos_multi::*;
-use crate::protocols::{Entry as Listed, InvalidSetting, ProtocolSpec};
+use crate::protocols::{Entry as CatalogueEntry, InvalidSetting, ProtocolSpec};
 use crate::sim::{
     Address, ByzantineSigner, Enumerable, Event, Flip, MessageSummary, NodeStatus, Outbox,
     Protocol, ProtocolEvent, Report, Role, Span, SpanRange, Terminology, TimerKind,
@@ -84,7 +86,7 @@ pub const RESENT_MAX: usize = 64;
 /// Configuration of the Multi-Paxos protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch that a reader turns by name")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch that users set by name")]
 pub struct MultiPaxosSpec {
     /// How long a follower waits for the leader, and a candidate for promises. Sampled from this
     /// range each time.
@@ -111,7 +113,7 @@ pub struct MultiPaxosSpec {
 }
 
 /// Catalogue entry for Multi-Paxos: its description, fault tolerance and checked properties.
-pub static ENTRY: Listed = Listed {
+pub static ENTRY: CatalogueEntry = CatalogueEntry {
     name: "multi-paxos",
     also: &[],
     title: "a replicated log with one Paxos instance per slot and a stable leader",
@@ -164,7 +166,9 @@ impl MultiPaxosSpec {
         crate::protocols::check_timer_range("election_timeout", &self.election_timeout)?;
         crate::protocols::check_timer("heartbeat", self.heartbeat)?;
         self.quorums(nodes).check(nodes, self.disjoint_quorums)?;
-        let (heartbeat, shortest) = (self.heartbeat, *self.election_timeout.0.start());
+
+        let heartbeat = self.heartbeat;
+        let shortest = *self.election_timeout.0.start();
         if heartbeat < shortest {
             return Ok(());
         }
@@ -249,6 +253,7 @@ impl Protocol for MultiPaxos {
         delta.persist(stable);
     }
 
+    /// Returns whether a node may send messages before its preceding disk writes are durable.
     fn speaks_first(&self) -> bool {
         !self.spec.sync_first
     }

@@ -1,4 +1,9 @@
 //! A Multi-Paxos node's durable state, and its in-memory state grouped by role.
+//!
+//! Every node is an acceptor, a learner and a proposer. Its log has numbered *slots*, from 1 up.
+//! A slot is *chosen* once a quorum has accepted its entry, and *decided* once this node knows
+//! that it and all earlier slots are chosen. With `decided = 2` and `chosen = {4}`, slots 1 and 2
+//! are applied to the store, and slot 4 waits for slot 3.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -41,7 +46,8 @@ pub struct Delta {
 impl Delta {
     /// Applies the update to `stable`.
     pub fn persist(&self, stable: &mut Stable) {
-        (stable.promised, stable.decided) = (self.promised, self.decided);
+        stable.promised = self.promised;
+        stable.decided = self.decided;
         for (slot, entry) in &self.entries {
             stable.log.insert(*slot, *entry);
         }
@@ -134,11 +140,16 @@ impl State {
             open: BTreeMap::new(),
             own: VecDeque::new(),
         };
-        while state.decided < stable.decided && state.apply_next().is_some() {}
+        while state.decided < stable.decided {
+            if state.apply_next().is_none() {
+                break;
+            }
+        }
         state
     }
 
-    /// Applies the next slot, which must be decided. Returns `None` if its entry is missing.
+    /// Applies the slot after `decided`, which must be chosen. Returns its entry and, unless that
+    /// is a no-op, the result of its command. Returns `None` if the entry is missing.
     pub fn apply_next(&mut self) -> Option<(Entry, Option<Applied>)> {
         let entry = *self.log.get(&(self.decided + 1))?;
         self.decided += 1;
@@ -156,10 +167,25 @@ impl State {
         self.leader.map(Address::Node)
     }
 
+    /// Returns whether this node knows that a slot's value is chosen, whether or not it is applied.
+    pub(super) fn is_chosen(&self, slot: u64) -> bool {
+        slot <= self.decided || self.chosen.contains(&slot)
+    }
+
+    /// Raises the highest ballot seen, if `ballot` is higher.
+    pub(super) fn observe_ballot(&mut self, ballot: Ballot) {
+        self.heard = self.heard.max(ballot);
+    }
+
+    /// Returns this node's lowest ballot above all that it has seen, unless ballots are exhausted.
+    pub(super) fn next_ballot(&self, nodes: u16) -> Option<Ballot> {
+        self.heard.max(self.promised).next(self.me, nodes)
+    }
+
     /// Returns the first invariant that this state violates.
     pub(super) fn broken_invariant(&self) -> Option<&'static str> {
-        let leads = self.role == Role::Leader;
-        let undecided = self.decided + 1;
+        let is_leader = self.role == Role::Leader;
+        let first_undecided = self.decided + 1;
         let invariants = [
             (
                 "a candidate or leader has promised its own ballot and no higher one",
@@ -171,14 +197,16 @@ impl State {
             ),
             (
                 "a chosen slot waits only for an earlier slot",
-                self.chosen.first().is_none_or(|slot| *slot > undecided),
+                self.chosen.first().is_none_or(|slot| *slot > first_undecided),
             ),
-            ("a leader's next slot is unused", !leads || self.next > self.last_slot()),
+            ("a leader's next slot is unused", !is_leader || self.next > self.last_slot()),
             (
                 "a leader keeps proposing its first undecided slot",
-                !leads || self.next == undecided || self.open.contains_key(&undecided),
+                !is_leader
+                    || self.next == first_undecided
+                    || self.open.contains_key(&first_undecided),
             ),
-            ("only a leader has open proposals", leads || self.open.is_empty()),
+            ("only a leader has open proposals", is_leader || self.open.is_empty()),
         ];
         invariants.into_iter().find(|(_, holds)| !holds).map(|(statement, _)| statement)
     }

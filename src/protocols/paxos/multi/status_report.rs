@@ -3,65 +3,59 @@
 use super::MultiPaxos;
 use super::message::Entry;
 use super::state::State;
-use crate::protocols::paxos::Ballot;
 use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
 impl MultiPaxos {
-    pub(super) fn node_status(s: &State) -> NodeStatus {
+    pub(super) fn node_status(state: &State) -> NodeStatus {
         NodeStatus {
-            role: s.role,
-            epoch: s.promised.0,
-            leader: s.leader_address(),
-            length: s.last_slot(),
-            decided: s.decided,
+            role: state.role,
+            epoch: state.promised.0,
+            leader: state.leader_address(),
+            length: state.last_slot(),
+            decided: state.decided,
         }
     }
 
-    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
-        let leader = s.leader.map_or("none".to_owned(), |node| Address::Node(node).to_string());
+    /// Builds what the node inspector shows: labelled values such as `promised: 7 (n1)`, the last
+    /// `rows` entries of the log, and the store.
+    pub(super) fn node_report(&self, state: &State, rows: usize) -> Report {
+        let leader = state.leader.map_or("none".to_owned(), |node| Address::Node(node).to_string());
         let mut lines = vec![
-            ("promised", self.format_ballot(s.promised)),
+            ("promised", state.promised.describe(self.nodes)),
             ("leader", leader),
-            ("decided", format!("up to slot {}", s.decided)),
-            ("last accepted", format!("slot {}", s.last_slot())),
-            ("waiting for", self.describe_wait(s)),
+            ("decided", format!("up to slot {}", state.decided)),
+            ("last accepted", format!("slot {}", state.last_slot())),
+            ("waiting for", self.describe_wait(state)),
         ];
         let quorums = self.quorums();
-        match s.role {
+        match state.role {
             Role::Candidate => {
-                let (found, needed) = (s.promises.count(), quorums.prepare);
-                lines.push(("promises", format!("{found} of {needed} needed")));
+                let promises = state.promises.count();
+                lines.push(("promises", format!("{promises} of {} needed", quorums.prepare)));
             }
             Role::Leader => {
-                lines.push(("next slot", s.next.to_string()));
-                lines.push(("open slots", s.open.len().to_string()));
+                lines.push(("next slot", state.next.to_string()));
+                lines.push(("open slots", state.open.len().to_string()));
                 lines.push(("accept quorum", format!("{} of {}", quorums.accept, self.nodes)));
             }
             _ => {}
         }
-        if let (Some(first), Some(last)) = (s.chosen.first(), s.chosen.last()) {
+        // These slots are chosen, but cannot be applied until an earlier one is.
+        if let (Some(first), Some(last)) = (state.chosen.first(), state.chosen.last()) {
             lines.push(("after a gap", format!("slots {first} to {last} chosen")));
         }
-        let skipped = s.log.len().saturating_sub(rows);
-        let log = s.log.iter().skip(skipped);
-        let is_decided = |slot: u64| slot <= s.decided || s.chosen.contains(&slot);
-        let log = log.map(|(slot, entry)| log_row(*slot, entry, is_decided(*slot))).collect();
-        let status = MultiPaxos::node_status(s);
-        Report { glance: status, rows: lines, log, store: s.store.values().collect() }
+
+        let skipped = state.log.len().saturating_sub(rows);
+        let log = state.log.iter().skip(skipped);
+        let log = log.map(|(slot, entry)| log_row(*slot, entry, state.is_chosen(*slot))).collect();
+        let status = MultiPaxos::node_status(state);
+        Report { glance: status, rows: lines, log, store: state.store.values().collect() }
     }
 
-    /// Formats a ballot with its owner: `7 (n1)`.
-    fn format_ballot(&self, ballot: Ballot) -> String {
-        match ballot.owner(self.nodes) {
-            Some(owner) => format!("{} (n{owner})", ballot.0),
-            None => "none".to_owned(),
-        }
-    }
-
-    fn describe_wait(&self, s: &State) -> String {
+    fn describe_wait(&self, state: &State) -> String {
         let timeout = &self.spec.election_timeout;
-        match s.role {
+        match state.role {
             Role::Candidate => format!("promises; retries with a higher ballot after {timeout}"),
             Role::Leader => format!("nothing; sends a heartbeat every {}", self.spec.heartbeat),
             _ => format!("a heartbeat; starts an election after {timeout}"),

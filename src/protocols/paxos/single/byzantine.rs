@@ -28,29 +28,29 @@ pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
             _ => None,
         };
     }
-    let other =
-        |proposal: Proposal| Proposal { value: fabricate_value(proposal.value), ..proposal };
     match *msg {
         Message::Promise { ballot, accepted: Some(last) } => {
-            Some(Message::Promise { ballot, accepted: Some(other(last)) })
+            Some(Message::Promise { ballot, accepted: Some(with_forged_value(last)) })
         }
-        Message::Accept(proposal) => Some(Message::Accept(other(proposal))),
-        Message::Accepted(proposal) => Some(Message::Accepted(other(proposal))),
-        Message::Learn(proposal) => Some(Message::Learn(other(proposal))),
+        Message::Accept(proposal) => Some(Message::Accept(with_forged_value(proposal))),
+        Message::Accepted(proposal) => Some(Message::Accepted(with_forged_value(proposal))),
+        Message::Learn(proposal) => Some(Message::Learn(with_forged_value(proposal))),
         Message::Prepare { .. } | Message::Promise { .. } | Message::Refusal { .. } => None,
     }
 }
 
-fn fabricate_value(mut value: Value) -> Value {
-    value.call.serial |= FORGED_SERIAL_BIT;
-    value.value = value.value.wrapping_add(FORGED_VALUE_OFFSET);
-    value
+fn with_forged_value(mut proposal: Proposal) -> Proposal {
+    let write = &mut proposal.value;
+    write.call.serial |= FORGED_SERIAL_BIT;
+    write.value = write.value.wrapping_add(FORGED_VALUE_OFFSET);
+    proposal
 }
 
 /// Flips a bit of the proposed value in a node's memory, on its disk or in a message. Returns
 /// `false` if the target contains no value.
 pub(super) fn flip_bit(what: Flip<'_, Paxos>, bit: u64) -> bool {
-    let place = match what {
+    let target = match what {
+        // `bit` is a random number. Its quotient selects the value, and its remainder the bit.
         Flip::State(state) => pick_value_in_memory(state, bit / FLIPPABLE_BITS),
         Flip::Stable(stable) => stable.accepted.as_mut().map(|last| &mut last.value),
         Flip::Msg(
@@ -61,20 +61,24 @@ pub(super) fn flip_bit(what: Flip<'_, Paxos>, bit: u64) -> bool {
         ) => Some(&mut proposal.value),
         Flip::Msg(_) => None,
     };
-    place.map(|value| value.value ^= 1 << (bit % FLIPPABLE_BITS)).is_some()
+    let Some(write) = target else { return false };
+    write.value ^= 1 << (bit % FLIPPABLE_BITS);
+    true
 }
 
 /// Selects the node's decided, accepted or currently proposed value, using the random number
 /// `pick`.
 fn pick_value_in_memory(state: &mut State, pick: u64) -> Option<&mut Value> {
-    let under_way = match state.round.as_mut().map(|round| &mut round.phase) {
+    let proposed = match state.round.as_mut().map(|round| &mut round.phase) {
         Some(Phase::Accept { value, .. }) => Some(value),
         _ => None,
     };
     let decided = state.decided.as_mut().map(|proposal| &mut proposal.value);
     let accepted = state.accepted.as_mut().map(|proposal| &mut proposal.value);
-    let mut values: Vec<&mut Value> =
-        [decided, accepted, under_way].into_iter().flatten().collect();
-    let count = values.len() as u64;
-    (count > 0).then(|| values.swap_remove((pick % count) as usize))
+    let mut values: Vec<&mut Value> = [decided, accepted, proposed].into_iter().flatten().collect();
+    if values.is_empty() {
+        return None;
+    }
+    let index = (pick % values.len() as u64) as usize;
+    Some(values.swap_remove(index))
 }

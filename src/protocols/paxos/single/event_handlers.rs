@@ -1,4 +1,13 @@
 //! Event handlers for the acceptor, proposer and learner roles, and for client requests.
+//!
+//! Section numbers refer to "Paxos Made Simple". The outbox's `react`, `ignore`, `count` and
+//! `decide` only record in the trace what the node did and why. `follows` returns `false` for a
+//! rule of the protocol that the user has switched off, to see what breaks without it.
+//!
+//! A node that receives a client request queues it and starts a *round* with a new ballot. It
+//! collects a quorum of promises (`on_promise`), picks a value (`choose_value`), collects a quorum
+//! of acceptances (`on_accepted`), and responds to its clients (`learn`). A round that times out or
+//! meets a higher ballot is retried. `CallId::key` identifies a request across its retries.
 
 use super::message::{Message, Proposal, Value};
 use super::state::{Phase, Round, Stable, State, Waiting};
@@ -7,10 +16,9 @@ use crate::mechanisms::rules;
 use crate::protocols::common::vote_set::Voters;
 use crate::protocols::paxos::Ballot;
 use crate::sim::{
-    Address, CallId, Counted, Event, Op, Outbox, Outcome, ProtocolEvent, Reaction, Reason, Role,
-    Until, WriteId,
+    AcceptedValue, Address, Awaited, CallId, Counted, DecisionKind, Event, Op, Outbox, Outcome,
+    Peers, ProtocolEvent, Reaction, Reason, Role, Until, WriteId,
 };
-use crate::sim::{Awaited, DecisionKind, Peers};
 
 /// The log slot under which the decision is reported. Single-decree Paxos decides only one value.
 const SLOT: u64 = 1;
@@ -22,6 +30,17 @@ pub(super) struct Step<'a> {
     pub out: &'a mut Outbox<Paxos>,
     /// Whether the promised ballot or accepted proposal has changed since the last disk write.
     pub unsaved: bool,
+}
+
+/// The highest-numbered proposal that a quorum of promises reported. The other fields only explain
+/// the proposer's choice in the trace.
+#[derive(Clone, Copy)]
+struct HighestReport {
+    proposal: Proposal,
+    /// The acceptor that reported it, if the proposer still knows which one did.
+    acceptor: Option<Address>,
+    /// Whether another value is known to have been reported with a lower ballot.
+    has_rival: bool,
 }
 
 impl Step<'_> {
@@ -76,14 +95,17 @@ impl Step<'_> {
 
     /// Writes the acceptor state if it has changed, and returns the ID of the write.
     fn save(&mut self) -> Option<WriteId> {
-        if !std::mem::take(&mut self.unsaved) {
+        if !self.unsaved {
             return None;
         }
+        self.unsaved = false;
         Some(self.out.save(Stable { promised: self.state.promised, accepted: self.state.accepted }))
     }
 
-    fn report_containment(&mut self, by: &'static str, from: u16) {
-        self.out.note(ProtocolEvent::Contained { by, from: Address::Node(from) });
+    /// Records in the trace that a safeguard of the protocol, named by `mechanism`, has kept
+    /// something that node `from` sent from doing harm.
+    fn report_containment(&mut self, mechanism: &'static str, from: u16) {
+        self.out.note(ProtocolEvent::Contained { by: mechanism, from: Address::Node(from) });
     }
 
     /// Handles a response to a round that has already ended. The response is ignored. If this node
@@ -111,9 +133,13 @@ impl Step<'_> {
         if ballot < self.state.promised {
             return self.refuse(from, ballot);
         }
+
         self.promise(ballot);
         self.save_before_sending();
-        let accepted = self.state.accepted.map(|it| (it.value.value, it.ballot.0));
+        let accepted = self
+            .state
+            .accepted
+            .map(|last| AcceptedValue { value: last.value.value, ballot: last.ballot.0 });
         self.out.react(Reaction::Promises { ballot: ballot.0, accepted });
         self.send(from, Message::Promise { ballot, accepted: self.state.accepted });
         self.abandon_if_preempted(ballot);
@@ -124,18 +150,22 @@ impl Step<'_> {
         if !self.owns_ballot(proposal.ballot, from) {
             return self.out.ignore(Reason::Invalid);
         }
-        if proposal.ballot < self.state.promised && self.out.follows(rules::CHECK_PROMISE) {
+        let is_stale = proposal.ballot < self.state.promised;
+        if is_stale && self.out.follows(rules::CHECK_PROMISE) {
             return self.refuse(from, proposal.ballot);
         }
-        if self.state.accepted.is_some_and(|last| {
+        // A ballot has only one value, so reject a second request under the same ballot.
+        let reuses_ballot = self.state.accepted.is_some_and(|last| {
             last.ballot == proposal.ballot && last.value.call.key() != proposal.value.call.key()
-        }) {
+        });
+        if reuses_ballot {
             self.out.ignore(Reason::Conflicts);
             return self.report_containment("ballot check", from);
         }
-        if proposal.ballot < self.state.promised {
-            self.out
-                .decide(DecisionKind::LowBallot { proposer: Address::Node(from), accepts: true });
+
+        if is_stale {
+            let proposer = Address::Node(from);
+            self.out.decide(DecisionKind::LowBallot { proposer, accepts: true });
         }
         self.promise(proposal.ballot);
         self.accept(proposal);
@@ -145,19 +175,22 @@ impl Step<'_> {
         self.abandon_if_preempted(proposal.ballot);
     }
 
+    /// Raises the promised ballot to `ballot`, if that is higher. The change is written by the next
+    /// `save`, and appears in the trace as a vote for the ballot's owner.
     fn promise(&mut self, ballot: Ballot) {
         if ballot > self.state.promised {
-            (self.state.promised, self.unsaved) = (ballot, true);
-            self.state.heard = self.state.heard.max(ballot);
-            let candidate = ballot.owner(self.paxos.nodes).map(Address::Node);
-            let candidate = candidate.unwrap_or(Address::Node(self.state.me));
+            self.state.promised = ballot;
+            self.unsaved = true;
+            self.state.observe_ballot(ballot);
+            let candidate = Address::Node(ballot.owner(self.paxos.nodes).unwrap_or(self.state.me));
             self.out.note(ProtocolEvent::Voted { epoch: ballot.0, candidate });
         }
     }
 
     fn accept(&mut self, proposal: Proposal) {
         if self.state.accepted != Some(proposal) {
-            (self.state.accepted, self.unsaved) = (Some(proposal), true);
+            self.state.accepted = Some(proposal);
+            self.unsaved = true;
         }
     }
 
@@ -178,20 +211,24 @@ impl Step<'_> {
         if self.state.decided.is_some() || self.state.waiting.is_empty() {
             return;
         }
-        let above = self.state.heard.max(self.state.promised);
-        let Some(ballot) = above.next(self.state.me, self.paxos.nodes) else { return };
-        self.state.waiting.iter_mut().for_each(|waiting| waiting.before_round = true);
+        let Some(ballot) = self.state.next_ballot(self.paxos.nodes) else { return };
+        // If this round finds no value, it may tell only the reads that are already waiting. For a
+        // later read, the finding could be stale.
+        for request in &mut self.state.waiting {
+            request.before_round = true;
+        }
+
         self.out.note(ProtocolEvent::Role { role: Role::Proposer, epoch: ballot.0 });
         self.promise(ballot);
         self.out.arm(Timer::Round, self.paxos.quorum_timeout(self.state.failures));
         self.save_before_sending();
         self.send_to_others(Message::Prepare { ballot });
-        let (promises, highest) = (Voters::default(), None);
-        self.state.round = Some(Round { ballot, phase: Phase::Prepare { promises, highest } });
+        let phase = Phase::Prepare { promises: Voters::default(), highest: None };
+        self.state.round = Some(Round { ballot, phase });
+
         // Count this node's own promise now, although it may not be on disk yet. This is safe:
         // `Prepare` is held back until the promise is on disk, so no peer can reply before then.
-        let (me, accepted) = (self.state.me, self.state.accepted);
-        self.on_promise(me, ballot, accepted);
+        self.on_promise(self.state.me, ballot, self.state.accepted);
     }
 
     /// Handles a `Promise` (phase 1b).
@@ -203,82 +240,104 @@ impl Step<'_> {
         let Phase::Prepare { promises, highest } = &mut round.phase else {
             return self.out.ignore(Reason::HasQuorum);
         };
+
         promises.insert(from);
         self.out.count(Counted::Promises, promises.count(), quorum);
-
-        let own = self.state.accepted.filter(|_| promises.contains(self.state.me));
-        let reported = [*highest, accepted, own];
+        // Keep the reported proposal with the highest ballot. With that rule switched off, keep the
+        // first one reported.
+        let previous_highest = *highest;
         *highest = if self.out.follows(rules::COMPARE_BALLOTS) {
-            (*highest).max(accepted)
+            previous_highest.max(accepted)
         } else {
-            highest.or(accepted)
+            previous_highest.or(accepted)
         };
-        if promises.count() >= quorum {
-            let highest = *highest;
-            let known = [(from, accepted), (self.state.me, self.state.accepted)];
-            let acceptor = known.iter().find(|it| it.1 == highest).map(|it| Address::Node(it.0));
-            let is_beaten = |it: &Proposal| {
-                highest.is_some_and(|best| {
-                    best.value.value != it.value.value && best.ballot > it.ballot
-                })
-            };
-            self.choose_value(ballot, highest, acceptor, reported.iter().flatten().any(is_beaten));
+        if promises.count() < quorum {
+            return;
+        }
+
+        let Some(proposal) = *highest else { return self.choose_value(ballot, None) };
+        // The rest only gathers details for the trace: who reported the proposal, and whether it
+        // beat a different value. The round stores only the highest report, so just three reports
+        // are still known: the previous highest, this one, and this node's own.
+        let own_report = if promises.contains(self.state.me) { self.state.accepted } else { None };
+        let known_reports = [previous_highest, accepted, own_report];
+        let has_rival = known_reports.iter().flatten().any(|other| {
+            other.value.value != proposal.value.value && other.ballot < proposal.ballot
+        });
+        let acceptor = self.acceptor_of(proposal, from, accepted);
+        self.choose_value(ballot, Some(HighestReport { proposal, acceptor, has_rival }));
+    }
+
+    /// Returns an acceptor that is known to have accepted `proposal`: the `sender` of the latest
+    /// promise, which reported `reported`, or else this node.
+    fn acceptor_of(
+        &self,
+        proposal: Proposal,
+        sender: u16,
+        reported: Option<Proposal>,
+    ) -> Option<Address> {
+        if reported == Some(proposal) {
+            Some(Address::Node(sender))
+        } else if self.state.accepted == Some(proposal) {
+            Some(Address::Node(self.state.me))
+        } else {
+            None
         }
     }
 
-    /// Picks the value to propose: that of the highest-numbered reported proposal, or the node's
-    /// own value if none was reported (P2c, §2.2).
-    fn choose_value(
-        &mut self,
-        ballot: Ballot,
-        highest: Option<Proposal>,
-        acceptor: Option<Address>,
-        has_rival: bool,
-    ) {
-        let own = self.state.waiting.iter().find_map(|waiting| match waiting.op {
-            Op::Write { key, value } => Some(Value { call: waiting.call, key, value }),
+    /// Picks the value to propose: that of the highest-numbered reported proposal, or the oldest
+    /// waiting write if none was reported (P2c, §2.2).
+    fn choose_value(&mut self, ballot: Ballot, highest: Option<HighestReport>) {
+        let own_value = self.state.waiting.iter().find_map(|request| match request.op {
+            Op::Write { key, value } => Some(Value { call: request.call, key, value }),
             Op::Read { .. } => None,
         });
-        let value = match (highest, own) {
-            (Some(_), Some(own)) if !self.out.follows(rules::ADOPT_HIGHEST) => {
-                self.out.decide(DecisionKind::ProposesOwn { value: own.value, ignores: true });
-                own
+        let value = match (highest, own_value) {
+            // With the rule switched off, the proposer ignores the report, which is unsafe.
+            (Some(_), Some(write)) if !self.out.follows(rules::ADOPT_HIGHEST) => {
+                self.out.decide(DecisionKind::ProposesOwn { value: write.value, ignores: true });
+                write
             }
-            (Some(bound), own) => {
-                let key = |value: Value| value.call.key();
-                if own.is_some_and(|own| key(own) != key(bound.value)) {
-                    let proposer = bound.ballot.owner(self.paxos.nodes).unwrap_or(self.state.me);
-                    self.report_containment("adopted value", proposer);
-                }
-                let (value, own) = (bound.value.value, own.map(|own| own.value));
-                self.out.decide(DecisionKind::Adopts {
-                    value,
-                    own: own.filter(|own| *own != value),
-                    acceptor,
-                    has_rival,
-                });
-                bound.value
+            (Some(report), _) => {
+                self.report_adoption(report, own_value);
+                report.proposal.value
             }
-            (None, Some(own)) => {
-                self.out.decide(DecisionKind::ProposesOwn { value: own.value, ignores: false });
-                own
+            (None, Some(write)) => {
+                self.out.decide(DecisionKind::ProposesOwn { value: write.value, ignores: false });
+                write
             }
+            // Nothing was reported and only reads are waiting, so there is nothing to propose.
             (None, None) => return self.answer_empty_reads(),
         };
         self.propose(Proposal { ballot, value });
+    }
+
+    /// Records in the trace that the proposer adopts a reported value instead of `own_value`.
+    fn report_adoption(&mut self, report: HighestReport, own_value: Option<Value>) {
+        let HighestReport { proposal, acceptor, has_rival } = report;
+        let adopted = proposal.value;
+        // If adopting kept this node from proposing another request, credit the safeguard.
+        if own_value.is_some_and(|write| write.call.key() != adopted.call.key()) {
+            let proposer = proposal.ballot.owner(self.paxos.nodes).unwrap_or(self.state.me);
+            self.report_containment("adopted value", proposer);
+        }
+        let displaced = own_value.map(|write| write.value).filter(|value| *value != adopted.value);
+        self.out.decide(DecisionKind::Adopts {
+            value: adopted.value,
+            own_value: displaced,
+            acceptor,
+            has_rival,
+        });
     }
 
     /// Ends a round whose phase 1 showed that no value has been chosen. Responds with "no value" to
     /// the reads that arrived before the round began.
     fn answer_empty_reads(&mut self) {
         self.end_round();
-        let out = &mut *self.out;
-        self.state.waiting.retain(|waiting| {
-            if waiting.before_round {
-                out.answer(waiting.call, Outcome::Read(None));
-            }
-            !waiting.before_round
-        });
+        for request in self.state.waiting.iter().filter(|request| request.before_round) {
+            self.out.answer(request.call, Outcome::Read(None));
+        }
+        self.state.waiting.retain(|request| !request.before_round);
         self.state.failures = 0;
         self.begin_round();
     }
@@ -288,28 +347,27 @@ impl Step<'_> {
     fn propose(&mut self, proposal: Proposal) {
         self.send_to_others(Message::Accept(proposal));
         self.accept(proposal);
-        // Persist this node's own acceptance, and keep the ID of the disk write in `own`. If the
-        // acceptance is already on disk, nothing is written and `own` is `WriteId::default()`.
-        let own = self.save().unwrap_or_default();
-        let accepted = Voters::default();
-        let phase = Phase::Accept { value: proposal.value, accepted, own };
+        // If this node's acceptance is already on disk, nothing is written, and the ID of the write
+        // is `WriteId::default()`.
+        let write_id = self.save().unwrap_or_default();
+        let phase =
+            Phase::Accept { value: proposal.value, accepted: Voters::default(), own: write_id };
         self.state.round = Some(Round { ballot: proposal.ballot, phase });
-        if !self.paxos.spec.sync_first || own == WriteId::default() {
-            let me = self.state.me;
-            self.on_accepted(me, proposal);
+
+        let is_durable = write_id == WriteId::default();
+        if is_durable || !self.paxos.spec.sync_first {
+            self.on_accepted(self.state.me, proposal);
         }
     }
 
     /// Handles a completed disk write. If this node's acceptance of its own proposal is now
     /// durable, counts that acceptance towards the quorum.
     fn on_saved(&mut self, write_id: WriteId) {
-        let Some(Round { ballot, phase: Phase::Accept { value, own, .. } }) = &self.state.round
-        else {
-            return;
-        };
-        if write_id >= *own {
-            let (me, proposal) = (self.state.me, Proposal { ballot: *ballot, value: *value });
-            self.on_accepted(me, proposal);
+        if let Some(round) = &self.state.round
+            && let Phase::Accept { value, own: acceptance_write, .. } = round.phase
+            && write_id >= acceptance_write
+        {
+            self.on_accepted(self.state.me, Proposal { ballot: round.ballot, value });
         }
     }
 
@@ -338,9 +396,10 @@ impl Step<'_> {
 
     /// Handles a `Refusal`: an acceptor has promised a higher ballot.
     fn on_refusal(&mut self, ballot: Ballot, promised: Ballot) {
-        let is_real = promised.owner(self.paxos.nodes).is_some();
-        if is_real && self.state.round.as_ref().is_some_and(|round| round.ballot == ballot) {
-            self.state.heard = self.state.heard.max(promised);
+        let is_valid = promised.owner(self.paxos.nodes).is_some();
+        // Act only on a refusal of the current round that names a possible ballot.
+        if is_valid && self.state.round.as_ref().is_some_and(|round| round.ballot == ballot) {
+            self.state.observe_ballot(promised);
             self.abandon_if_preempted(promised);
         } else {
             self.out.ignore(Reason::NotWaiting);
@@ -351,11 +410,11 @@ impl Step<'_> {
     /// lost or acceptors are down. The same ballot could be retried, but a higher one is simpler.
     fn on_round_timeout(&mut self) {
         if let Some(round) = self.state.round.take() {
-            let (awaited, heard) = match &round.phase {
+            let (awaited, responders) = match &round.phase {
                 Phase::Prepare { promises, .. } => (Awaited::Promises, promises),
                 Phase::Accept { accepted, .. } => (Awaited::Acceptances, accepted),
             };
-            let silent = (1..=self.paxos.nodes).filter(|node| !heard.contains(*node));
+            let silent = (1..=self.paxos.nodes).filter(|node| !responders.contains(*node));
             self.out.decide(DecisionKind::TimesOut(awaited, Peers::of(silent)));
         }
         self.count_failure();
@@ -374,54 +433,55 @@ impl Step<'_> {
 
     /// Handles an `Accepted` (phase 2b). The value is chosen once a quorum has accepted it (§2.3).
     fn on_accepted(&mut self, from: u16, proposal: Proposal) {
-        let (quorum, by_quorum) = (self.paxos.quorums().accept, self.paxos.spec.learn_by_quorum);
+        let quorum = self.paxos.quorums().accept;
+        let needs_quorum = self.paxos.spec.learn_by_quorum;
         let round = self.state.round.as_mut().filter(|round| round.ballot == proposal.ballot);
         let Some(Phase::Accept { value, accepted, .. }) = round.map(|round| &mut round.phase)
         else {
             return self.on_late_response(from, proposal.ballot);
         };
-        if by_quorum && *value != proposal.value {
+        // The acceptor reports a value that this round did not propose, so do not count it.
+        if needs_quorum && *value != proposal.value {
             self.out.ignore(Reason::Conflicts);
             return self.report_containment("learning quorum", from);
         }
+
         accepted.insert(from);
         self.out.count(Counted::Acceptances, accepted.count(), quorum);
-        if accepted.count() >= quorum || !by_quorum && from != self.state.me {
-            if accepted.count() < quorum {
-                self.out.decide(DecisionKind::LearnsWithoutQuorum(Address::Node(from)));
+        if accepted.count() < quorum {
+            if needs_quorum || from == self.state.me {
+                return;
             }
-            self.learn(proposal);
-            self.send_to_others(Message::Learn(proposal));
+            // With `learn_by_quorum` off, the first acceptance from another node is enough.
+            self.out.decide(DecisionKind::LearnsWithoutQuorum(Address::Node(from)));
         }
+        self.learn(proposal);
+        self.send_to_others(Message::Learn(proposal));
     }
 
     /// Records the chosen proposal and responds to all pending requests.
     fn learn(&mut self, proposal: Proposal) {
         if let Some(known) = self.state.decided {
-            self.out.ignore(if known.value == proposal.value {
-                Reason::Known
-            } else {
-                Reason::Conflicts
-            });
-            if known.value != proposal.value {
-                // A second, different value was chosen, which cannot happen in a correct run.
-                // Report it and keep the first value, which clients may have seen.
-                self.out.note(ProtocolEvent::Other(
-                    "another value learnt",
-                    [known.ballot.0, proposal.ballot.0],
-                ));
+            if known.value == proposal.value {
+                return self.out.ignore(Reason::Known);
             }
-            return;
+            // A second, different value was chosen, which cannot happen in a correct run. Report it
+            // and keep the first value, which clients may have seen.
+            self.out.ignore(Reason::Conflicts);
+            let ballots = [known.ballot.0, proposal.ballot.0];
+            return self.out.note(ProtocolEvent::Other("another value learnt", ballots));
         }
+
         self.state.decided = Some(proposal);
         self.out.react(Reaction::Learns { slot: None });
         self.out.note(ProtocolEvent::Decided { slot: SLOT, entry: proposal.slot() });
         self.end_round();
-        if std::mem::take(&mut self.state.backing_off) {
+        if self.state.backing_off {
+            self.state.backing_off = false;
             self.out.disarm(Timer::BackOff);
         }
-        for waiting in std::mem::take(&mut self.state.waiting) {
-            self.out.answer(waiting.call, outcome(&proposal.value, waiting.call, waiting.op));
+        for request in std::mem::take(&mut self.state.waiting) {
+            self.out.answer(request.call, outcome(&proposal.value, request.call, request.op));
         }
     }
 
@@ -432,9 +492,10 @@ impl Step<'_> {
         if let Some(decided) = self.state.decided {
             return self.out.answer(call, outcome(&decided.value, call, op));
         }
-        let same = |waiting: &&mut Waiting| waiting.call.key() == call.key();
-        if let Some(known) = self.state.waiting.iter_mut().find(same) {
-            known.call = call; // A retry: respond to the newest attempt.
+        let earlier_attempt =
+            self.state.waiting.iter_mut().find(|request| request.call.key() == call.key());
+        if let Some(request) = earlier_attempt {
+            request.call = call; // A retry: respond to the newest attempt.
         } else if self.state.waiting.len() < WAITING_MAX {
             self.state.waiting.push(Waiting { call, op, before_round: false });
         }
@@ -445,16 +506,17 @@ impl Step<'_> {
         }
     }
 
+    /// Starts a round, and records in the trace that the current request is the reason.
     fn start_for_request(&mut self) {
-        let above = self.state.heard.max(self.state.promised);
-        if let Some(ballot) = above.next(self.state.me, self.paxos.nodes) {
+        if let Some(ballot) = self.state.next_ballot(self.paxos.nodes) {
             self.out.react(Reaction::StartsBallot(ballot.0));
         }
         self.begin_round();
     }
 }
 
-/// Returns the outcome of a request, given the decided value.
+/// Returns the outcome of a request, given the decided value. The register can be written once, so
+/// every write but the chosen one is rejected.
 fn outcome(decided: &Value, call: CallId, op: Op) -> Outcome {
     match op {
         Op::Read { key } => Outcome::Read((decided.key == key).then_some(decided.value)),

@@ -1,4 +1,8 @@
 //! Single-decree Paxos messages, in protocol order.
+//!
+//! Nodes exchange [`Message`]s. The trace keeps only a summary of each: a `MessageKind`, which
+//! gives its name, its symbol on screen and the names of its fields, and up to four numbers.
+//! Section numbers refer to "Paxos Made Simple".
 
 use crate::protocols::message_facts::Label;
 use crate::protocols::paxos::Ballot;
@@ -29,6 +33,10 @@ impl Proposal {
     pub fn slot(&self) -> Slot {
         let Value { call, key, value } = self.value;
         Slot::of(self.ballot.0, call, Op::Write { key, value })
+    }
+
+    const fn summary_fields(&self) -> [u64; 4] {
+        [self.ballot.0, self.value.value, 0, 0]
     }
 }
 
@@ -66,7 +74,6 @@ pub enum Message {
 impl Message {
     /// Returns the message's kind and key fields for the trace.
     pub fn detail(&self) -> MessageSummary {
-        let of = |proposal: &Proposal| [proposal.ballot.0, proposal.value.value, 0, 0];
         match self {
             Message::Prepare { ballot } => MessageSummary::new(&PREPARE, [ballot.0, 0, 0, 0]),
             Message::Promise { ballot, accepted: None } => {
@@ -75,12 +82,14 @@ impl Message {
             Message::Promise { ballot, accepted: Some(last) } => {
                 MessageSummary::new(&PROMISE_BOUND, [ballot.0, last.ballot.0, last.value.value, 0])
             }
-            Message::Accept(proposal) => MessageSummary::new(&ACCEPT, of(proposal)),
-            Message::Accepted(proposal) => MessageSummary::new(&ACCEPTED, of(proposal)),
+            Message::Accept(proposal) => MessageSummary::new(&ACCEPT, proposal.summary_fields()),
+            Message::Accepted(proposal) => {
+                MessageSummary::new(&ACCEPTED, proposal.summary_fields())
+            }
             Message::Refusal { ballot, promised } => {
                 MessageSummary::new(&REFUSAL, [ballot.0, promised.0, 0, 0])
             }
-            Message::Learn(proposal) => MessageSummary::new(&LEARN, of(proposal)),
+            Message::Learn(proposal) => MessageSummary::new(&LEARN, proposal.summary_fields()),
         }
     }
 }

@@ -50,7 +50,7 @@ pub const PATIENCE_DOUBLINGS_MAX: u8 = 2;
 /// Configuration of single-decree Paxos.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch that a reader turns by name")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch that users set by name")]
 pub struct PaxosSpec {
     /// How long a proposer waits for a quorum before retrying with a higher ballot. If `back_off`
     /// is set, this timeout doubles after each failed round, at most twice.
@@ -181,8 +181,9 @@ impl Paxos {
     }
 }
 
-fn exponential_range(range: &SpanRange, times: u8) -> RangeInclusive<Span> {
-    Span(range.0.start().0 << times)..=Span(range.0.end().0 << times)
+/// Doubles both ends of a range the given number of times.
+fn exponential_range(range: &SpanRange, doublings: u8) -> RangeInclusive<Span> {
+    Span(range.0.start().0 << doublings)..=Span(range.0.end().0 << doublings)
 }
 
 impl Enumerable for Paxos {}
@@ -197,6 +198,8 @@ impl Protocol for Paxos {
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Paxos>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         let mut state = State::new(me, &disk.copied().unwrap_or_default());
+        // The user can switch off the rule that an acceptor stores the ballot of its accepted
+        // value, to see what breaks. A restarted acceptor then assumes its promised ballot instead.
         if let Some(accepted) = &mut state.accepted
             && !out.follows(rules::STORE_BALLOT)
         {
@@ -214,6 +217,7 @@ impl Protocol for Paxos {
         *stable = *delta;
     }
 
+    /// Returns whether a node may send messages before its preceding disk writes are durable.
     fn speaks_first(&self) -> bool {
         !self.spec.sync_first
     }

@@ -110,9 +110,19 @@ impl State {
         }
     }
 
+    /// Raises the highest ballot seen, if `ballot` is higher.
+    pub(super) fn observe_ballot(&mut self, ballot: Ballot) {
+        self.heard = self.heard.max(ballot);
+    }
+
+    /// Returns this node's lowest ballot above all that it has seen, unless ballots are exhausted.
+    pub(super) fn next_ballot(&self, nodes: u16) -> Option<Ballot> {
+        self.heard.max(self.promised).next(self.me, nodes)
+    }
+
     /// Returns the first invariant that this state violates.
     pub(super) fn broken_invariant(&self) -> Option<&'static str> {
-        let proposes = self.round.is_some() || self.backing_off;
+        let is_proposing = self.round.is_some() || self.backing_off;
         let invariants = [
             (
                 "the accepted ballot has been promised",
@@ -123,8 +133,11 @@ impl State {
                 self.round.as_ref().is_none_or(|round| round.ballot == self.promised),
             ),
             ("no round runs during a backoff", self.round.is_none() || !self.backing_off),
-            ("a node proposes exactly while requests wait", proposes != self.waiting.is_empty()),
-            ("no request waits after the decision", self.decided.is_none() || !proposes),
+            (
+                "a node proposes exactly while requests wait",
+                is_proposing != self.waiting.is_empty(),
+            ),
+            ("no request waits after the decision", self.decided.is_none() || !is_proposing),
         ];
         invariants.into_iter().find(|(_, holds)| !holds).map(|(statement, _)| statement)
     }

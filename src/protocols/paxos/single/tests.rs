@@ -47,6 +47,16 @@ impl Node {
         sent.collect()
     }
 
+    /// Lists the disk writes and the promises of the last event, in order.
+    fn saves_and_promises(&self) -> Vec<&'static str> {
+        let steps = self.effects.iter().filter_map(|effect| match effect {
+            Effect::Save(_) => Some("save"),
+            Effect::Send { msg: Message::Promise { .. }, .. } => Some("promise"),
+            _ => None,
+        });
+        steps.collect()
+    }
+
     fn armed(&self, timer: Timer) -> Option<std::ops::RangeInclusive<Span>> {
         self.effects.iter().find_map(|effect| match effect {
             Effect::Arm(of, range) if *of == timer => Some(range.clone()),
@@ -106,17 +116,14 @@ fn acceptor_honors_its_promise_and_reports_its_accepted_proposal() {
 fn promise_is_persisted_before_sending_and_a_repeat_needs_no_write() {
     let mut node = Node::start(3, PaxosSpec::default());
     node.deliver(2, prepare(2));
-    let place =
-        |node: &Node, found: fn(&Effect<Paxos>) -> bool| node.effects.iter().position(found);
-    let save = place(&node, |effect| matches!(effect, Effect::Save(_)));
-    let send = place(&node, |effect| matches!(effect, Effect::Send { .. }));
-    assert!(save.is_some() && save < send);
+    assert_eq!(node.saves_and_promises(), ["save", "promise"]);
+
     node.deliver(2, prepare(2));
-    assert!(place(&node, |effect| matches!(effect, Effect::Save(_))).is_none());
+    assert_eq!(node.saves_and_promises(), ["promise"]);
+
     let mut hasty = Node::start(3, PaxosSpec { sync_first: false, ..PaxosSpec::default() });
     hasty.deliver(2, prepare(2));
-    let save = place(&hasty, |effect| matches!(effect, Effect::Save(_)));
-    assert!(save > place(&hasty, |effect| matches!(effect, Effect::Send { .. })));
+    assert_eq!(hasty.saves_and_promises(), ["promise", "save"]);
 }
 
 #[test]

@@ -2,10 +2,14 @@
 //!
 //! A failed renewal is retried until it succeeds. If renewals time out because the service that
 //! grants the lease is overloaded, these retries can keep it overloaded.
+//!
+//! Two timers drive a lease. `Renewal` calls the service that grants it, and the result arrives in
+//! `on_renewal`. `Expiry` sets the condition `NO_LEASE`, under which requests fail. Operators can
+//! *pause* an instance, which stops both timers.
 
 use super::RecoveryTimer::{Expiry, Renewal};
-use crate::protocols::mesh::Timer;
 use crate::protocols::mesh::instance::Step;
+use crate::protocols::mesh::{Answer, Timer};
 use crate::sim::Span;
 use crate::sim::event_and_timer_text::NO_LEASE;
 
@@ -34,8 +38,9 @@ impl Step<'_> {
         self.arm(Timer::Recovery(Expiry), Span(lease.duration.0 - age));
     }
 
-    /// Requests a lease for a process that has just started without one. Its renewals could only
-    /// fail until now, so their backoff says nothing about the service that grants them.
+    /// Requests a lease at once for a process that has just started without one, and resets the
+    /// backoff. The earlier renewals failed because this process was down, so there is no reason to
+    /// wait. In recordings up to release 0.7.0, the process waited for the backoff anyway.
     pub(in crate::protocols::mesh::instance) fn request_missing_lease(&mut self) {
         let state = &mut self.state.recovery;
         if state.has_impairment(NO_LEASE) && !state.is_paused() && !self.out.has_rules_of_0_7() {
@@ -44,27 +49,38 @@ impl Step<'_> {
         }
     }
 
+    /// Stops renewing the lease, and stops it from expiring.
     pub(super) fn suspend_lease(&mut self) {
         self.out.disarm(Timer::Recovery(Renewal));
         self.out.disarm(Timer::Recovery(Expiry));
     }
 
-    pub(in crate::protocols::mesh::instance) fn on_renewal(&mut self, is_granted: bool) {
+    /// Handles the result of a renewal: extends the lease, or schedules a retry.
+    pub(in crate::protocols::mesh::instance) fn on_renewal(&mut self, status: Answer) {
         let Some(lease) = &self.service.spec.lease else { return };
-        let Some(call) = self.service.spec.needs.get(&lease.from) else { return };
+        let Some(dependency) = self.service.spec.needs.get(&lease.from) else { return };
         if self.state.recovery.is_paused() {
             return;
         }
-        if is_granted {
+        if status.serves() {
             self.state.recovery.failed_renewals = 0;
             self.set_impaired(NO_LEASE, false);
             self.arm(Timer::Recovery(Renewal), lease.renew_after);
-            return self.arm(Timer::Recovery(Expiry), lease.duration);
+            self.arm(Timer::Recovery(Expiry), lease.duration);
+            return;
         }
-        let doubled = Span(call.wait.0 << self.state.recovery.failed_renewals.min(DOUBLINGS_MAX));
+
+        // Retry after a fixed delay, or with exponential backoff and full jitter. Unless the
+        // dependency sets a maximum, the backoff is capped at the lease's duration.
+        let doublings = self.state.recovery.failed_renewals.min(DOUBLINGS_MAX);
         self.state.recovery.failed_renewals += 1;
-        let longest = doubled.min(call.max_retry_delay.unwrap_or(lease.duration));
-        let delay = if call.backoff { Span::ZERO..=longest } else { call.wait..=call.wait };
-        self.out.arm(Timer::Recovery(Renewal), delay);
+        let retry_delay = dependency.wait;
+        if dependency.backoff {
+            let max_delay = dependency.max_retry_delay.unwrap_or(lease.duration);
+            let backoff = Span(retry_delay.0 << doublings).min(max_delay);
+            self.out.arm(Timer::Recovery(Renewal), Span::ZERO..=backoff);
+        } else {
+            self.arm(Timer::Recovery(Renewal), retry_delay);
+        }
     }
 }

@@ -1,5 +1,9 @@
 //! Features that can make an outage outlast its trigger (leases, replication and update rollouts),
 //! and the operator actions that end it.
+//!
+//! This file has what the submodules share: their messages, timers and state. Each puts an instance
+//! into *impairments*, which are named abnormal conditions such as `NO_LEASE` or `CRASH_LOOP`. The
+//! trace records when each begins and ends.
 
 mod lease;
 mod operator_actions;
@@ -11,7 +15,7 @@ use super::durable_state::{DiskContents, DiskWrite};
 use super::state::WorkOrigin;
 use crate::protocols::mesh::Answer;
 use crate::sim::event_and_timer_text::{CRASH_LOOP, DEMOTED, DIVERGED, LAGGING, NO_LEASE, PAUSED};
-use crate::sim::{Address, Instant, MessageClass, MessageKind, MessageSummary, ProtocolEvent};
+use crate::sim::{Address, Instant, MessageClass, MessageKind, MessageSummary};
 
 /// A message for replication, an update rollout or an operator's action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -42,7 +46,7 @@ const fn kind(name: &'static str, class: MessageClass) -> MessageKind {
     MessageKind { name, glyph: '∙', nature: class, fields: &[] }
 }
 
-/// Each [`Control`] message, in the order of its variants.
+/// The name and class in the trace of each [`Control`] message, in the order of its variants.
 pub(crate) static KINDS: [MessageKind; 8] = [
     kind("Action", MessageClass::Control),
     kind("Fetch", MessageClass::Probe),
@@ -95,19 +99,22 @@ pub enum RecoveryTimer {
 }
 
 impl RecoveryTimer {
-    /// Returns the timer's display name, and whether it is a timeout, meaning that it fires only if
-    /// an expected message does not arrive.
-    pub(crate) const fn describe(self) -> (&'static str, bool) {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
-            RecoveryTimer::Action => ("action timer", false),
-            RecoveryTimer::Restored => ("restore timer", false),
-            RecoveryTimer::Renewal => ("lease renewal timer", false),
-            RecoveryTimer::Expiry => ("lease", true),
-            RecoveryTimer::Replicate => ("replication timer", false),
-            RecoveryTimer::Failover => ("failover timeout", true),
-            RecoveryTimer::Release => ("release timer", false),
-            RecoveryTimer::Poll => ("update timer", false),
+            RecoveryTimer::Action => "action timer",
+            RecoveryTimer::Restored => "restore timer",
+            RecoveryTimer::Renewal => "lease renewal timer",
+            RecoveryTimer::Expiry => "lease",
+            RecoveryTimer::Replicate => "replication timer",
+            RecoveryTimer::Failover => "failover timeout",
+            RecoveryTimer::Release => "release timer",
+            RecoveryTimer::Poll => "update timer",
         }
+    }
+
+    /// Returns whether the timer fires only if an expected message does not arrive.
+    pub(crate) const fn is_timeout(self) -> bool {
+        matches!(self, RecoveryTimer::Expiry | RecoveryTimer::Failover)
     }
 }
 
@@ -129,7 +136,8 @@ pub(crate) struct Recovery {
     rollout: staged_updates::Rollout,
 }
 
-/// What an instance keeps on disk, because nobody would tell it again after a restart.
+/// The state that an instance keeps on disk, because no message would restore it after a restart:
+/// its role and position in replication, any repair of its data, and the state of its update.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct StoredRole {
     failover: replica_failover::FailoverState,
@@ -164,10 +172,12 @@ impl Recovery {
 }
 
 impl Step<'_> {
+    /// Enters a crash loop if the disk holds the faulty update that crashed the previous process.
     pub(super) fn boot_crash_loop(&mut self, disk: Option<&DiskContents>) {
         self.set_impaired(CRASH_LOOP, disk.is_some_and(|disk| disk.has_bad_update));
     }
 
+    /// Restores the stored role, and starts the timers of each feature.
     pub(super) fn boot_recovery(&mut self, is_restart: bool, disk: Option<&DiskContents>) {
         let role = disk.map(|disk| disk.role).unwrap_or_default();
         self.schedule_action();
@@ -180,7 +190,8 @@ impl Step<'_> {
         self.boot_updates(role.release);
     }
 
-    /// Writes the instance's role to disk if it has changed. Up to 0.7.0, it was only in memory.
+    /// Writes the instance's role to disk if it differs from `before`. In recordings up to release
+    /// 0.7.0, the role was kept only in memory.
     fn store_role(&mut self, before: StoredRole) {
         let role = self.state.recovery.role();
         if role != before && !self.out.has_rules_of_0_7() {
@@ -191,7 +202,8 @@ impl Step<'_> {
     pub(super) fn on_control(&mut self, from: Address, message: Control) {
         let before = self.state.recovery.role();
         match message {
-            Control::Action(index) => self.perform_action(from, index),
+            Control::Action(index) => self.on_action(from, index),
+            // An instance in a crash loop handles only the operators' actions, which can repair it.
             _ if self.state.recovery.is_in_crash_loop() => {}
             Control::Fetch => self.send_log(from),
             Control::Log(writes, as_of) => self.on_log(writes, as_of),
@@ -210,7 +222,7 @@ impl Step<'_> {
             RecoveryTimer::Action => self.send_due_action(),
             RecoveryTimer::Restored => self.finish_restore(),
             RecoveryTimer::Renewal => self.start_internal_job(WorkOrigin::LeaseRenewal),
-            RecoveryTimer::Expiry => _ = self.set_impaired(NO_LEASE, true),
+            RecoveryTimer::Expiry => self.set_impaired(NO_LEASE, true),
             RecoveryTimer::Replicate => self.replicate(),
             RecoveryTimer::Failover => self.fail_over(),
             RecoveryTimer::Release => self.publish_update(),
@@ -235,19 +247,17 @@ impl Step<'_> {
         if self.state.recovery.has_impairment(LAGGING) { Answer::Old } else { Answer::Whole }
     }
 
-    /// Sets or clears an abnormal condition, such as `CRASH_LOOP`, and reports it to the trace.
-    /// Returns whether the condition changed.
-    fn set_impaired(&mut self, by: &'static str, is_impaired: bool) -> bool {
-        if self.state.recovery.has_impairment(by) == is_impaired {
-            return false;
+    /// Sets or clears an impairment, such as `CRASH_LOOP`, and reports any change to the trace.
+    fn set_impaired(&mut self, impairment: &'static str, is_impaired: bool) {
+        if self.state.recovery.has_impairment(impairment) == is_impaired {
+            return;
         }
         if is_impaired {
-            self.state.recovery.impairments.push(by);
-            self.out.note(ProtocolEvent::Impaired { by });
+            self.state.recovery.impairments.push(impairment);
+            self.report_impaired(impairment);
         } else {
-            self.state.recovery.impairments.retain(|known| *known != by);
-            self.out.note(ProtocolEvent::Mended { by });
+            self.state.recovery.impairments.retain(|other| *other != impairment);
+            self.report_recovered(impairment);
         }
-        true
     }
 }

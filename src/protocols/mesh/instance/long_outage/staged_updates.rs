@@ -2,13 +2,17 @@
 //!
 //! An instance with a software bug crashes when it loads the update. The update is on its disk by
 //! then, so it crashes again at every start, even after the publisher withdraws the update.
+//!
+//! A subscriber sends `Poll` periodically. The publisher replies with `Update` once the rollout has
+//! reached that subscriber, which confirms with `Loaded`. A subscriber that crashes never confirms,
+//! so a faulty update stalls in its current stage.
 
 use std::collections::BTreeSet;
 
 use super::Control;
 use super::RecoveryTimer::{Poll, Release};
 use crate::protocols::mesh::instance::Step;
-use crate::protocols::mesh::{DiskWrite, Message, Timer};
+use crate::protocols::mesh::{DiskWrite, Message, ReleaseSpec, Timer};
 use crate::sim::event_and_timer_text::CRASH_LOOP;
 use crate::sim::{Address, InstanceEvent, Span};
 
@@ -58,32 +62,48 @@ impl Step<'_> {
     pub(super) fn poll_for_update(&mut self) {
         let Some(updates) = &self.service.spec.updates else { return };
         self.arm(Timer::Recovery(Poll), updates.interval);
-        for publisher in
-            self.mesh.layout.instances(&updates.from).filter(|_| self.state.is_serving())
-        {
+        if !self.state.is_serving() {
+            return;
+        }
+        for publisher in self.graph.instances(&updates.from) {
             self.out.send(publisher, Message::Control(Control::Poll));
         }
     }
 
+    /// Sends the update to a subscriber that needs it, once the rollout has reached it.
     pub(super) fn on_poll(&mut self, subscriber: Address) {
-        let (Some(release), state) = (&self.service.spec.release, &self.state.recovery.rollout)
-        else {
-            return;
-        };
-        let subscribers = &self.service.subscribers;
-        let sizes = release.stages.iter().map(|stage| {
-            (u64::from(stage.as_ppm()) * subscribers.len() as u64).div_ceil(1_000_000) as usize
-        });
-        let stage = sizes.into_iter().find(|size| state.loaded.len() < *size);
-        let is_eligible = stage.is_none_or(|size| subscribers[..size].contains(&subscriber));
-        let is_published = state.release == ReleaseState::Published;
-        if is_published && is_eligible && !state.loaded.contains(&subscriber) {
+        let Some(release) = &self.service.spec.release else { return };
+        let rollout = &self.state.recovery.rollout;
+        if rollout.release == ReleaseState::Published
+            && !rollout.loaded.contains(&subscriber)
+            && self.is_in_current_stage(release, subscriber)
+        {
             self.out.send(subscriber, Message::Control(Control::Update));
         }
     }
 
+    /// Returns whether the current stage of the rollout includes a subscriber. Each stage is a
+    /// prefix of the list of subscribers, and ends when that many have loaded the update. After the
+    /// last stage, every subscriber is included.
+    fn is_in_current_stage(&self, release: &ReleaseSpec, subscriber: Address) -> bool {
+        let subscribers = &self.service.subscribers;
+        let loaded = self.state.recovery.rollout.loaded.len();
+        for fraction in &release.stages {
+            // The stage's fraction (in parts per million) of all subscribers, rounded up.
+            let millionths = u64::from(fraction.as_ppm()) * subscribers.len() as u64;
+            let stage_size = millionths.div_ceil(1_000_000) as usize;
+            if loaded < stage_size {
+                return subscribers[..stage_size].contains(&subscriber);
+            }
+        }
+        true
+    }
+
+    /// Loads the update. If a software bug has been injected, the instance enters a crash loop.
     pub(super) fn load_update(&mut self, publisher: Address) {
-        if !self.out.hits_bug() {
+        // `activate_bug` returns whether this instance has a bug, and if so records it as the cause
+        // of what follows.
+        if !self.out.activate_bug() {
             return self.out.send(publisher, Message::Control(Control::Loaded));
         }
         self.set_impaired(CRASH_LOOP, true);

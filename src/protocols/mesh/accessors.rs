@@ -1,0 +1,89 @@
+//! Plain names for the released items of a service graph whose own names are obscure.
+//!
+//! Released names say "part" for a service, "copy" for an instance and "need" for a dependency.
+//!
+//! A *released* item is part of the published API, so it cannot be renamed. A `dependency: usize`
+//! is an index into a service's list of dependencies.
+
+use super::config_value_types::Named;
+use super::instance::state::DependencyState;
+use super::{KeepsSpec, NeedSpec, PartSpec, ResolvedService, ServiceGraph, State};
+use crate::sim::Address;
+
+impl<T> Named<T> {
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Returns the index of the first entry with this name.
+    pub(super) fn index_of(&self, name: &str) -> Option<usize> {
+        self.place(name)
+    }
+
+    pub(super) fn name_at(&self, index: usize) -> &str {
+        let (name, _) = &self.0[index];
+        name
+    }
+
+    pub(super) fn value_at(&self, index: usize) -> &T {
+        let (_, value) = &self.0[index];
+        value
+    }
+}
+
+impl PartSpec {
+    /// Returns whether this entry generates requests, and so models users instead of a service.
+    pub(super) fn is_traffic_source(&self) -> bool {
+        self.calls.is_some()
+    }
+
+    /// Returns whether this entry models human operators instead of a service.
+    pub(super) fn is_operator_team(&self) -> bool {
+        self.repairs.is_some()
+    }
+
+    pub(super) fn cache(&self) -> Option<&KeepsSpec> {
+        self.keeps.as_ref()
+    }
+}
+
+impl ResolvedService {
+    pub(super) fn instances(&self) -> impl Iterator<Item = Address> + use<> {
+        self.copies()
+    }
+
+    pub(super) fn dependency_count(&self) -> usize {
+        self.needs.len()
+    }
+
+    pub(super) fn dependency_name(&self, dependency: usize) -> &str {
+        self.spec.needs.name_at(dependency)
+    }
+
+    /// Returns how this service calls the dependency at this index.
+    pub(super) fn dependency_spec(&self, dependency: usize) -> &NeedSpec {
+        self.spec.needs.value_at(dependency)
+    }
+}
+
+impl ServiceGraph {
+    /// Returns the service that `node` is an instance of.
+    pub(super) fn service_of(&self, node: Address) -> Option<&ResolvedService> {
+        self.of(node)
+    }
+}
+
+impl State {
+    /// Returns the pool, load balancer, breaker and retry budget for the dependency at this index.
+    pub(super) fn dependency_state(&self, dependency: usize) -> &DependencyState {
+        &self.lines[dependency]
+    }
+
+    pub(super) fn dependency_state_mut(&mut self, dependency: usize) -> &mut DependencyState {
+        &mut self.lines[dependency]
+    }
+
+    pub(super) fn dependency_states_mut(&mut self) -> &mut [DependencyState] {
+        &mut self.lines
+    }
+}
