@@ -3,15 +3,31 @@
 //!
 //! Root-cause analysis and the search for remedies compare runs by this measure. It counts
 //! requests, not findings, because one finding can stand for a whole outage.
+//!
+//! A *finding* is a violation that an oracle (a property checker) reports. A *stall* is a liveness
+//! violation. A *service graph* is a scenario of services that call each other.
+//!
+//! A [`HarmLog`] takes each trace record in `observe`, and the end of the run in `finalize`. It can
+//! then be counted in three ways. For a run with 3 slow and 2 failed requests:
+//!
+//! | Method         | Covers        | Slow | Failed | Use                                 |
+//! |----------------|---------------|------|--------|-------------------------------------|
+//! | `amount`       | a period      | 5    | 2      | deciding which of two runs is worse |
+//! | `exact_amount` | a period      | 3    | 2      | stating the size of an outage       |
+//! | `count`        | the whole run | 3    | 2      | giving a total for each kind        |
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::failures::latency_slo;
-use super::failures::windowed_slos::{BaselineLatency, SLOWDOWN_KIND, WHOLE, WINDOW};
+use super::failures::windowed_slos::{
+    BaselineLatency, SLOWDOWN_KIND, WHOLE as COMPLETE_RESPONSES, WINDOW,
+};
 use super::finding_facts::Request;
 use super::progress::consensus_progress;
 use super::{Finding, Severity, Signal, Subject, Verdict};
-use crate::sim::{Address, ClientReport, EventKind, Instant, Outcome, ProtocolEvent, Record, Span};
+use crate::sim::{
+    Address, CallId, ClientReport, EventKind, Instant, Outcome, ProtocolEvent, Record, Span,
+};
 
 /// A kind of harm that clients can suffer, most serious first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,8 +36,8 @@ pub(crate) enum Harm {
     Unsafe(&'static str),
     /// A request that timed out or was rejected.
     Failed,
-    /// A failed request that got no result at all. This only narrows a comparison of runs, in which
-    /// rejections must not count as timeouts. The log records such a request as `Failed`.
+    /// A failed request that got no response, not even a rejection. No entry has this kind: such a
+    /// request is logged as `Failed`. Query for this kind to count timeouts without rejections.
     Unanswered,
     /// A violation of this liveness property.
     Stalled(&'static str),
@@ -34,15 +50,17 @@ pub(crate) enum Harm {
 impl Harm {
     /// Returns the harm that a finding reports, or `None` for an internal error.
     pub fn of(finding: &Finding) -> Option<Harm> {
-        let is = |kinds: &[&super::Kind]| kinds.iter().any(|it| it.property == finding.property);
-        Some(match finding.grade {
-            Severity::Deviation => return None,
-            Severity::Stall => Harm::Stalled(finding.property),
-            _ if finding.is_safety() => Harm::Unsafe(finding.property),
-            _ if is(&[&latency_slo::KIND, &SLOWDOWN_KIND]) => Harm::Slow,
-            _ if is(&[&WHOLE]) => Harm::Partial,
-            Severity::Breach | Severity::Failure => Harm::Failed,
-        })
+        let property = finding.property;
+        let is_about_latency =
+            property == latency_slo::KIND.property || property == SLOWDOWN_KIND.property;
+        match finding.grade {
+            Severity::Deviation => None,
+            Severity::Stall => Some(Harm::Stalled(property)),
+            _ if finding.is_safety() => Some(Harm::Unsafe(property)),
+            _ if is_about_latency => Some(Harm::Slow),
+            _ if property == COMPLETE_RESPONSES.property => Some(Harm::Partial),
+            Severity::Breach | Severity::Failure => Some(Harm::Failed),
+        }
     }
 
     /// Returns whether this harm is measured as a number of requests. Other kinds (safety
@@ -61,22 +79,35 @@ impl Harm {
         matches!(self, Harm::Unsafe(_))
     }
 
-    /// Decides whether a run is worse `without` a mechanism, from the amounts of this harm. A caller
-    /// that demands a `margin` may omit a line, but must not say that the run is no worse.
+    /// Returns whether a run is worse without a mechanism, given the amounts of this harm `with`
+    /// and `without` it. The increase must be more than noise, and at least `margin`.
+    ///
+    /// A margin only serves to leave small differences out of a report. If it is not 0, a result of
+    /// `false` does not show that the run is no worse.
     pub fn is_worse(self, with: u64, without: u64, margin: u64) -> bool {
-        let chance = if with == 0 && self != Harm::Slow { 0 } else { (with / 10).max(2) };
-        without > with + chance && without >= with + margin
+        // If the harm does not occur with the mechanism, one case without it is significant, except
+        // for slow requests. Otherwise, an increase of up to 10%, or of up to 2, is noise.
+        let is_any_increase_significant = with == 0 && self != Harm::Slow;
+        let noise = if is_any_increase_significant { 0 } else { (with / 10).max(2) };
+        without > with + noise && without >= with + margin
     }
 
-    /// Returns whether a request that suffered `other` counts towards the amount of this harm. A
+    /// Returns whether `entry` counts towards the amount of this harm. A
     /// failed request also counts as slow and as partial. Otherwise, turning slow requests into
     /// failed ones would look like an improvement.
-    fn includes(self, other: &Entry) -> bool {
+    fn includes(self, entry: &Entry) -> bool {
         match self {
-            Harm::Unanswered => other.is_unanswered,
-            _ => self == other.harm || self.is_per_request() && other.harm == Harm::Failed,
+            Harm::Unanswered => entry.is_unanswered,
+            _ => self == entry.harm || (self.is_per_request() && entry.harm == Harm::Failed),
         }
     }
+}
+
+/// A period of simulated time. Both ends are inclusive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Period {
+    pub start: Instant,
+    pub end: Instant,
 }
 
 /// Returns the period that a finding covers. A finding about a sliding window of requests lasts
@@ -86,17 +117,22 @@ pub(crate) fn finding_period<'a>(
     finding: &Finding,
     mut signals: impl Iterator<Item = &'a Signal>,
     end: Instant,
-) -> (Instant, Instant) {
-    if finding.grade != Severity::Failure || finding.subject != Subject::World {
-        return (finding.at, finding.at);
+) -> Period {
+    // A client-visible failure of the whole cluster is a missed SLO, measured over a window.
+    let is_about_window = finding.grade == Severity::Failure && finding.subject == Subject::World;
+    if !is_about_window {
+        return Period { start: finding.at, end: finding.at };
     }
-    let cleared = signals.find_map(|signal| match signal {
-        Signal::Cleared { property, at, .. } if *property == finding.property => {
-            Some(*at).filter(|at| *at >= finding.at)
+    let cleared_at = signals.find_map(|signal| match *signal {
+        Signal::Cleared { property, at, .. }
+            if property == finding.property && at >= finding.at =>
+        {
+            Some(at)
         }
         _ => None,
     });
-    (Instant(finding.at.0.saturating_sub(WINDOW.0)), cleared.unwrap_or(end))
+    let window_start = Instant(finding.at.0.saturating_sub(WINDOW.0));
+    Period { start: window_start, end: cleared_at.unwrap_or(end) }
 }
 
 /// One slow, partial or failed request, or one safety or liveness violation.
@@ -106,14 +142,10 @@ struct Entry {
     began: Instant,
     ended: Instant,
     request: Option<Request>,
+    /// Whether the request failed without any result. See [`Harm::Unanswered`].
     is_unanswered: bool,
-    is_open: bool,
-}
-
-impl Entry {
-    const fn of_violation(harm: Harm, at: Instant) -> Entry {
-        Entry { harm, began: at, ended: at, request: None, is_unanswered: false, is_open: false }
-    }
+    /// Whether the request was still pending when the run ended.
+    is_pending: bool,
 }
 
 /// A log of all slow, partial and failed requests and all violations in one run.
@@ -123,11 +155,13 @@ pub(crate) struct HarmLog {
     /// The mean latency before the first fault, tracked in scenarios such as service graphs. If
     /// present, a response is slow only if it exceeds both the SLO and ten times this mean.
     baseline_latency: Option<BaselineLatency>,
+    /// The start time of each pending request.
     pending_requests: BTreeMap<Request, Instant>,
+    /// The entries, sorted by their end time.
     entries: Vec<Entry>,
     /// In a service graph, the number of requests that were overdue and still pending when the run
     /// ended.
-    pub unfinished: u64,
+    pub overdue_at_end: u64,
     /// The number of aborted transactions that were also slow.
     late_aborts: u64,
     /// Whether the run has transactions. If so, a refused write is an abort and counts as failed;
@@ -136,115 +170,170 @@ pub(crate) struct HarmLog {
 }
 
 impl HarmLog {
-    pub const WHOLE_RUN: (Instant, Instant) = (Instant::ZERO, Instant(u64::MAX));
+    pub const WHOLE_RUN: Period = Period { start: Instant::ZERO, end: Instant(u64::MAX) };
 
-    pub fn new(slo: Span, is_relative: bool) -> HarmLog {
-        let baseline_latency = is_relative.then(BaselineLatency::default);
-        let (pending_requests, entries) = Default::default();
+    /// Creates an empty log with the latency limit `slo`. In a service graph, responses are also
+    /// compared with the mean latency before the first fault.
+    pub fn new(slo: Span, is_service_graph: bool) -> HarmLog {
         HarmLog {
             slo,
-            baseline_latency,
-            pending_requests,
-            entries,
-            unfinished: 0,
+            baseline_latency: is_service_graph.then(BaselineLatency::default),
+            pending_requests: BTreeMap::new(),
+            entries: Vec::new(),
+            overdue_at_end: 0,
             late_aborts: 0,
             has_transactions: false,
         }
     }
 
+    /// Processes a record and the signals that the oracles reported for it.
     pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
-        let ended = record.at;
-        let harms = signals.iter().filter_map(Signal::raised).filter_map(Harm::of);
-        let violations = harms.filter(|harm| !harm.is_per_request());
-        self.entries.extend(violations.map(|harm| Entry::of_violation(harm, ended)));
-        let (call, outcome) = match record.what {
+        for finding in signals.iter().filter_map(Signal::raised) {
+            self.add_violation(finding, record.at);
+        }
+
+        match record.what {
+            // A fault has taken effect, so later latencies do not belong to the baseline.
             EventKind::Pulled { .. } => {
-                return self.baseline_latency.iter_mut().for_each(BaselineLatency::freeze);
+                if let Some(baseline) = &mut self.baseline_latency {
+                    baseline.freeze();
+                }
+            }
+            EventKind::Noted(ProtocolEvent::TransactionBegan { .. }) => {
+                self.has_transactions = true;
             }
             EventKind::Client(ClientReport::Called { call, .. })
                 if matches!(call.client, Address::Client(_)) =>
             {
                 self.pending_requests.insert((call.client, call.serial), record.at);
-                return;
             }
             EventKind::Client(ClientReport::Returned { call, outcome, .. }) => {
-                (call, Some(outcome))
+                self.end_request(call, Some(outcome), record.at);
             }
-            EventKind::Noted(ProtocolEvent::TransactionBegan { .. }) => {
-                self.has_transactions = true;
-                return;
+            EventKind::Client(ClientReport::GaveUp { call, .. }) => {
+                self.end_request(call, None, record.at);
             }
-            EventKind::Client(ClientReport::GaveUp { call, .. }) => (call, None),
-            _ => return,
-        };
-        let Some(began) = self.pending_requests.remove(&(call.client, call.serial)) else { return };
+            _ => {}
+        }
+    }
+
+    /// Logs a finding if it is a safety violation or a stall. Harm to single requests is logged
+    /// when they end.
+    fn add_violation(&mut self, finding: &Finding, at: Instant) {
+        if let Some(harm) = Harm::of(finding)
+            && !harm.is_per_request()
+        {
+            self.entries.push(Entry {
+                harm,
+                began: at,
+                ended: at,
+                request: None,
+                is_unanswered: false,
+                is_pending: false,
+            });
+        }
+    }
+
+    /// Logs a request that has ended, if it suffered harm. `outcome` is `None` if the client gave
+    /// up.
+    fn end_request(&mut self, call: CallId, outcome: Option<Outcome>, ended: Instant) {
+        let request = (call.client, call.serial);
+        let Some(began) = self.pending_requests.remove(&request) else { return };
         let latency = ended.since(began);
+
         let harm = match outcome {
             None | Some(Outcome::Busy) => Harm::Failed,
             Some(Outcome::Refused) if self.has_transactions => {
-                self.late_aborts += u64::from(latency > self.slo);
+                if latency > self.slo {
+                    self.late_aborts += 1;
+                }
                 Harm::Failed
             }
             Some(Outcome::IN_PART) => Harm::Partial,
-            _ if self
-                .baseline_latency
-                .as_mut()
-                .is_some_and(|usual| !usual.is_exceeded(latency)) =>
-            {
-                return;
+            Some(_) => {
+                if let Some(baseline) = &mut self.baseline_latency {
+                    baseline.record(latency);
+                }
+                let exceeds_baseline =
+                    self.baseline_latency.is_none_or(|baseline| baseline.is_exceeded(latency));
+                if !exceeds_baseline || latency <= self.slo {
+                    return;
+                }
+                Harm::Slow
             }
-            _ if latency > self.slo => Harm::Slow,
-            _ => return,
         };
-        let request = Some((call.client, call.serial));
-        // The users of a service graph also give up when they get an error.
-        let is_unanswered = outcome.is_none() && self.baseline_latency.is_none();
-        self.entries.push(Entry { harm, began, ended, request, is_unanswered, is_open: false });
+
+        // The clients of a service graph also give up when they get an error, so giving up does not
+        // show that there was no response.
+        let is_unanswered = outcome.is_none() && !self.is_service_graph();
+        self.entries.push(Entry {
+            harm,
+            began,
+            ended,
+            request: Some(request),
+            is_unanswered,
+            is_pending: false,
+        });
+    }
+
+    fn is_service_graph(&self) -> bool {
+        self.baseline_latency.is_some()
     }
 
     /// Finishes the log by adding the harm that no trace record reports: requests that are overdue
     /// at the end of the run, and ongoing stalls.
     pub fn finalize(&mut self, ended: Instant, verdicts: &[Verdict]) {
-        let open = std::mem::take(&mut self.pending_requests).into_iter();
-        let overdue = open.filter(|(_, began)| ended.since(*began) > self.slo);
-        if self.baseline_latency.is_some() {
-            self.unfinished = overdue.count() as u64;
+        let pending = std::mem::take(&mut self.pending_requests);
+        let overdue = pending.into_iter().filter(|(_, began)| ended.since(*began) > self.slo);
+        if self.is_service_graph() {
+            self.overdue_at_end = overdue.count() as u64;
         } else {
             self.entries.extend(overdue.map(|(request, began)| Entry {
+                harm: Harm::Slow,
                 began,
+                ended,
                 request: Some(request),
-                is_open: true,
-                ..Entry::of_violation(Harm::Slow, ended)
+                is_unanswered: false,
+                is_pending: true,
             }));
         }
-        let silent = verdicts.iter().filter(|verdict| verdict.count == 0);
-        let harms = silent.filter_map(|verdict| Harm::of(verdict.first.as_ref()?));
-        let stalls = harms.filter(|harm| !harm.is_per_request());
-        self.entries.extend(stalls.map(|harm| Entry::of_violation(harm, ended)));
+
+        // A stall that arose only because time passed was never raised, so `observe` missed it.
+        for verdict in verdicts {
+            let was_raised = verdict.count > 0;
+            if !was_raised && let Some(finding) = &verdict.first {
+                self.add_violation(finding, ended);
+            }
+        }
     }
 
+    /// Iterates over the entries that end in a period and count towards `harm`.
     fn entries_in(
         &self,
         harm: Harm,
-        (begin, end): (Instant, Instant),
+        Period { start, end }: Period,
     ) -> impl Iterator<Item = &Entry> {
-        let first = self.entries.partition_point(|entry| entry.ended < begin);
+        let first = self.entries.partition_point(|entry| entry.ended < start);
         let entries = self.entries[first..].iter().take_while(move |entry| entry.ended <= end);
         entries.filter(move |entry| harm.includes(entry))
     }
 
+    /// Like `entries_in`, without the requests that suffered a more serious harm.
+    fn exact_entries_in(&self, harm: Harm, period: Period) -> impl Iterator<Item = &Entry> {
+        self.entries_in(harm, period)
+            .filter(move |entry| entry.harm == harm || harm == Harm::Unanswered)
+    }
+
     /// Returns the amount of `harm` in `period`. For slow, partial or failed requests, this is
     /// their number. For a violation, it is 1 if one occurs and 0 otherwise.
-    pub fn amount(&self, harm: Harm, period: (Instant, Instant)) -> u64 {
-        let most = if harm.is_per_request() { usize::MAX } else { 1 };
-        self.entries_in(harm, period).take(most).count() as u64
+    pub fn amount(&self, harm: Harm, period: Period) -> u64 {
+        let limit = if harm.is_per_request() { usize::MAX } else { 1 };
+        self.entries_in(harm, period).take(limit).count() as u64
     }
 
     /// Like `amount`, without the requests that suffered something worse or have not ended.
-    pub fn exact_amount(&self, harm: Harm, period: (Instant, Instant)) -> u64 {
-        let own =
-            self.entries_in(harm, period).filter(|it| it.harm == harm || harm == Harm::Unanswered);
-        own.filter(|it| !it.is_open).count() as u64
+    pub fn exact_amount(&self, harm: Harm, period: Period) -> u64 {
+        self.exact_entries_in(harm, period).filter(|entry| !entry.is_pending).count() as u64
     }
 
     /// Counts the requests in the whole run that suffered exactly `harm`, so a failed request does
@@ -255,47 +344,45 @@ impl HarmLog {
         self.entries.iter().filter(|entry| entry.harm == harm).count() as u64 + late_aborts
     }
 
-    /// Counts the overdue requests that may yet suffer `harm`, and are not counted as doing so.
+    /// Counts the requests that were overdue and pending when the run ended, and are not logged as
+    /// `harm`. In a longer run, they might have suffered it.
     pub(crate) fn undecided(&self, harm: Harm) -> u64 {
-        let open = self.entries.iter().filter(|entry| entry.is_open && entry.harm != harm);
-        self.unfinished + open.count() as u64
+        let pending = self.entries.iter().filter(|entry| entry.is_pending && entry.harm != harm);
+        self.overdue_at_end + pending.count() as u64
     }
 
-    /// Like `count`, without the requests that are still open at the end of the run.
+    /// Like `count`, without the requests that are still pending at the end of the run.
     #[cfg(feature = "terminal")]
     pub fn count_ended(&self, harm: Harm) -> u64 {
-        self.count(harm)
-            - self.entries.iter().filter(|it| it.harm == harm && it.is_open).count() as u64
+        let pending = self.entries.iter().filter(|entry| entry.harm == harm && entry.is_pending);
+        self.count(harm) - pending.count() as u64
     }
 
     /// Returns the time span covered by the requests that suffered `harm` in `period`, from the
     /// earliest start to the latest end.
-    pub fn span(&self, harm: Harm, period: (Instant, Instant)) -> Option<(Instant, Instant)> {
-        let spans = self.entries_in(harm, period).map(|entry| (entry.began, entry.ended));
-        spans.reduce(|all, next| (all.0.min(next.0), all.1.max(next.1)))
+    pub fn span(&self, harm: Harm, period: Period) -> Option<Period> {
+        let spans = self
+            .entries_in(harm, period)
+            .map(|entry| Period { start: entry.began, end: entry.ended });
+        spans.reduce(|whole, next| Period {
+            start: whole.start.min(next.start),
+            end: whole.end.max(next.end),
+        })
     }
 
     /// Iterates over the requests that suffered `harm` in `period`, each with its start and end.
-    pub fn requests(
-        &self,
-        harm: Harm,
-        period: (Instant, Instant),
-    ) -> impl Iterator<Item = (Request, (Instant, Instant))> {
-        self.entries_in(harm, period).filter_map(|it| Some((it.request?, (it.began, it.ended))))
+    pub fn requests(&self, harm: Harm, period: Period) -> impl Iterator<Item = (Request, Period)> {
+        self.entries_in(harm, period).filter_map(|entry| {
+            Some((entry.request?, Period { start: entry.began, end: entry.ended }))
+        })
     }
 
     /// Returns the completion times of the first and last requests in `period` that suffered `harm`
     /// itself, as opposed to a more serious harm.
-    pub fn completion_range(
-        &self,
-        harm: Harm,
-        period: (Instant, Instant),
-    ) -> Option<(Instant, Instant)> {
-        let own =
-            self.entries_in(harm, period).filter(|it| it.harm == harm || harm == Harm::Unanswered);
-        let mut ends = own.map(|it| it.ended);
+    pub fn completion_range(&self, harm: Harm, period: Period) -> Option<Period> {
+        let mut ends = self.exact_entries_in(harm, period).map(|entry| entry.ended);
         let first = ends.next()?;
-        Some((first, ends.last().unwrap_or(first)))
+        Some(Period { start: first, end: ends.last().unwrap_or(first) })
     }
 
     /// Returns the kinds of harm that clients suffered in this run.
@@ -305,9 +392,11 @@ impl HarmLog {
 
     /// Iterates over the kinds of harm in which this run is worse than `other`.
     pub fn worse_than(&self, other: &HarmLog) -> impl Iterator<Item = Harm> {
-        let all = HarmLog::WHOLE_RUN;
-        let kinds = self.kinds().into_iter();
-        kinds.filter(move |&harm| harm.is_worse(other.amount(harm, all), self.amount(harm, all), 0))
+        self.kinds().into_iter().filter(move |&harm| {
+            let other_amount = other.amount(harm, HarmLog::WHOLE_RUN);
+            let amount = self.amount(harm, HarmLog::WHOLE_RUN);
+            harm.is_worse(other_amount, amount, 0)
+        })
     }
 
     pub fn is_unsafe(&self) -> bool {

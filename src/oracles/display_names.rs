@@ -2,6 +2,10 @@
 //!
 //! A property's id, such as `"on time"` or `"two leaders"`, is part of the file and JSON formats.
 //! Some ids name the guarantee and others its violation, so user-facing text uses these names.
+//!
+//! Each oracle (the checker of one property) declares a [`Property`], and `CATALOGUE` lists them
+//! all. Other code calls [`for_property`] with an id. For example, `"on time"` gives the guarantee
+//! "latency SLO" and the violation "slow request".
 
 use super::finding::Severity;
 use super::{CATALOGUE, Kind};
@@ -58,11 +62,11 @@ pub(crate) struct Property {
     pub(crate) kind: &'static Kind,
     pub(crate) guarantee: &'static str,
     pub(crate) violation: &'static str,
-    /// Whether a violation is something bad that has happened, and not something good that is late.
+    /// Whether this is a safety property. See [`Category`].
     pub(crate) is_safety: bool,
     pub(crate) class: Option<FailureClass>,
-    /// The status headline that the UI shows for a violation. `None` if the UI derives the headline
-    /// from the state of the run, or shows none.
+    /// The short status text that the UI shows for a violation, such as "STALE READ". `None` if the
+    /// UI derives that text from the state of the run, or shows none.
     pub(crate) headline: Option<Headline>,
 }
 
@@ -137,8 +141,12 @@ pub(crate) struct PropertyNames {
 
 impl PropertyNames {
     pub(crate) fn category(&self) -> Category {
+        if self.is_safety {
+            return Category::Safety;
+        }
+        // A deviation is a tolerated error, such as a false suspicion. The remaining properties
+        // require timely responses or progress.
         match super::find(self.id).map(|kind| kind.grade) {
-            _ if self.is_safety => Category::Safety,
             Some(Severity::Deviation) | None => Category::Internal,
             Some(_) => Category::Liveness,
         }
@@ -154,8 +162,12 @@ pub(crate) fn for_property(id: &'static str) -> PropertyNames {
 
 /// Lists the names of all properties.
 pub(crate) fn all() -> impl Iterator<Item = PropertyNames> {
-    CATALOGUE.iter().map(|&&Property { kind, guarantee, violation, class, is_safety, .. }| {
-        PropertyNames { is_safety, id: kind.property, guarantee, violation, class }
+    CATALOGUE.iter().map(|property| PropertyNames {
+        id: property.kind.property,
+        guarantee: property.guarantee,
+        violation: property.violation,
+        class: property.class,
+        is_safety: property.is_safety,
     })
 }
 

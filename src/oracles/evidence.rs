@@ -1,44 +1,79 @@
-//! Whether a run has tested a property enough to say that it held.
+//! Decides whether a run has tested a property enough to say that it held.
+//!
+//! A run without requests violates no latency SLO, for example, but it says nothing about latency
+//! either.
 
 use super::display_names::{self, Category};
 use super::errors::{agreement, state_machine_safety, validity};
 use super::failures::available;
 use super::failures::windowed_slos::{SERVED, SLOWDOWN_KIND, WHOLE, WINDOW_REQUESTS_MIN};
 use super::progress::consensus_progress;
-use super::{GroundTruth, Kind, Severity};
+use super::{GroundTruth, Severity};
 use crate::sim::Instant;
 
-/// What a run lacks for a verdict.
+/// The reason why a run has not tested a property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Lack {
+pub(crate) enum MissingEvidence {
+    /// The run lacks requests: none was made.
     Requests,
-    /// Only this many requests ended, and a rate needs more.
+    /// The run lacks enough requests for a rate: only this many have ended or are overdue.
     EnoughRequests(usize),
+    /// No request got a response.
     Responses,
     /// This many requests are overdue, and their clients have not given up yet.
     Outcomes(usize),
 }
 
-pub(crate) fn lack(property: &str, truth: &GroundTruth, now: Instant) -> Option<Lack> {
-    let is = |kinds: &[&Kind]| kinds.iter().any(|kind| kind.property == property);
-    let (history, overdue) = (truth.history(), truth.history().overdue(now).count());
-    let answered = history.totals().answered as usize;
-    let ended = answered + history.totals().unanswered as usize + overdue;
+/// Returns what the run lacks for a verdict on `property` at `now`. Returns `None` if it lacks
+/// nothing, or if the property is not in the catalogue.
+pub(crate) fn missing_evidence(
+    property: &str,
+    truth: &GroundTruth,
+    now: Instant,
+) -> Option<MissingEvidence> {
     let kind = super::find(property)?;
     let is_seen_by_clients = kind.grade == Severity::Failure;
-    // To answer nothing is a way of staying safe, so that needs only requests.
-    let category = display_names::for_property(kind.property).category();
-    let needs_decision = is(&[&agreement::KIND, &validity::KIND, &state_machine_safety::KIND]);
-    if ended + history.waiting() == 0 {
-        let is_idle =
-            is(&[&consensus_progress::KIND]) || needs_decision && truth.first_decided().is_none();
-        (is_seen_by_clients || is_idle).then_some(Lack::Requests)
-    } else if is(&[&available::KIND]) && overdue > 0 {
-        Some(Lack::Outcomes(overdue))
-    } else if is_seen_by_clients && answered == 0 && category != Category::Safety {
-        Some(Lack::Responses)
-    } else {
-        (is(&[&SERVED, &WHOLE, &SLOWDOWN_KIND]) && ended < WINDOW_REQUESTS_MIN)
-            .then_some(Lack::EnoughRequests(ended))
+
+    let history = truth.history();
+    // A pending request is overdue once it has waited for longer than any response has taken,
+    // and for longer than a minimum time.
+    let overdue = history.overdue(now).count();
+    let responses = history.totals().answered as usize;
+    let timeouts = history.totals().unanswered as usize;
+    let ended_or_overdue = responses + timeouts + overdue;
+
+    // Without requests, only internal properties can be judged. Progress needs something to work
+    // on, and a rule about decided values needs a decision.
+    let has_no_requests = ended_or_overdue + history.waiting() == 0;
+    if has_no_requests {
+        let needs_requests = is_seen_by_clients
+            || property == consensus_progress::KIND.property
+            || (is_about_decisions(property) && truth.first_decided().is_none());
+        return needs_requests.then_some(MissingEvidence::Requests);
     }
+    // An overdue request may still time out, so it is too early to say that availability held.
+    if property == available::KIND.property && overdue > 0 {
+        return Some(MissingEvidence::Outcomes(overdue));
+    }
+    // A property that clients observe needs at least one response. Safety properties are exempt,
+    // because a system may stay safe by not responding.
+    let is_safety = display_names::for_property(kind.property).category() == Category::Safety;
+    if is_seen_by_clients && responses == 0 && !is_safety {
+        return Some(MissingEvidence::Responses);
+    }
+    if is_rate(property) && ended_or_overdue < WINDOW_REQUESTS_MIN {
+        return Some(MissingEvidence::EnoughRequests(ended_or_overdue));
+    }
+    None
+}
+
+/// Returns whether `property` restricts the values that a consensus protocol may decide.
+fn is_about_decisions(property: &str) -> bool {
+    [agreement::KIND.property, validity::KIND.property, state_machine_safety::KIND.property]
+        .contains(&property)
+}
+
+/// Returns whether `property` limits the share of failed, partial or slow requests.
+fn is_rate(property: &str) -> bool {
+    [SERVED.property, WHOLE.property, SLOWDOWN_KIND.property].contains(&property)
 }

@@ -1,14 +1,19 @@
-//! The output of oracles: findings, signals and verdicts.
+//! The output of oracles, which check properties of a run by reading its trace records.
+//!
+//! A *finding* describes one violation of a property. A *signal* reports that a violation has
+//! started or ended. A *verdict* sums up one property over the run so far. The functions at the end
+//! format durations and log entries for the text of a finding.
 
-use super::failures::windowed_slos::{SERVED, WHOLE};
 use std::fmt;
 
+use super::failures::windowed_slos::{SERVED, WHOLE};
 #[doc(hidden)]
 pub use crate::compat::types::oracles_finding::*;
 use crate::sim::rng::short;
 use crate::sim::{Address, CallId, EventId, Instant, Slot, Span};
 
-/// The severity of a finding, by its position in the fault-error-failure chain.
+/// The severity of a finding. It distinguishes errors, which are incorrect internal state, from
+/// failures, which clients can observe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Severity {
     /// A tolerated error, such as a false suspicion or a lagging replica. Correct protocols recover
@@ -34,8 +39,8 @@ impl Severity {
     }
 }
 
-/// The subject of a finding. Findings from different runs match if their property and subject are
-/// equal.
+/// The node, request or other entity that a finding is about. Findings from different runs match if
+/// their property and subject are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject {
     /// The cluster as a whole.
@@ -101,14 +106,16 @@ impl Finding {
         self.property == other.property && self.subject == other.subject
     }
 
-    /// Returns whether this finding came from an oracle, as opposed to the cause analysis. Any
-    /// finding of severity `Breach` is assumed to, since its property may belong to a custom oracle
-    /// that the built-in catalogue does not list.
+    /// Returns whether this finding came from an oracle. Root-cause analysis also creates findings,
+    /// for errors that no oracle checks.
     pub(crate) fn is_from_oracle(&self) -> bool {
         let kind = super::find(self.property);
         match self.grade {
+            // The property may belong to a custom oracle, which the catalogue does not list.
             Severity::Breach => true,
-            // A contained error is named after its mechanism, which an invariant can be named after too.
+            // If a mechanism stopped an error from spreading, root-cause analysis names the finding
+            // after that mechanism. An invariant can have the same name, so the severity must match
+            // too.
             Severity::Deviation => kind.is_some_and(|kind| kind.grade == Severity::Deviation),
             Severity::Failure | Severity::Stall => kind.is_some(),
         }
@@ -118,14 +125,16 @@ impl Finding {
     /// completeness objective. Slow responses, single failed requests, stalls and deviations do not
     /// count. A service outage does, so `true` does not imply a safety violation.
     pub fn violates_guarantee(&self) -> bool {
-        self.is_safety() || [&SERVED, &WHOLE].iter().any(|it| it.property == self.property)
+        self.is_safety() || self.property == SERVED.property || self.property == WHOLE.property
     }
 
     /// Returns whether the finding violates a safety property. A custom oracle's violation does.
     pub(crate) fn is_safety(&self) -> bool {
-        let declared = || super::CATALOGUE.iter().find(|it| it.kind.property == self.property);
-        matches!(self.grade, Severity::Breach | Severity::Failure)
-            && declared().is_none_or(|it| it.is_safety)
+        if !matches!(self.grade, Severity::Breach | Severity::Failure) {
+            return false;
+        }
+        let built_in = super::CATALOGUE.iter().find(|entry| entry.kind.property == self.property);
+        built_in.is_none_or(|entry| entry.is_safety)
     }
 
     pub(crate) fn is_repeated_work(&self) -> bool {
@@ -246,22 +255,31 @@ pub(crate) fn format_rounded(span: Span) -> String {
 /// Formats a duration without rounding it: `250 ms`, `1.25 s`. Use this for limits, which must be
 /// shown exactly.
 pub(crate) fn format_exact(span: Span) -> String {
-    match span.0 {
-        us @ ..1_000_000 => format!("{} ms", us as f64 / 1e3),
-        us => format!("{} s", us as f64 / 1e6),
+    let micros = span.0 as f64;
+    if span < Span::secs(1) {
+        format!("{} ms", micros / 1e3)
+    } else {
+        format!("{} s", micros / 1e6)
     }
 }
 
 /// Formats a duration with enough digits to show that it exceeds `bound`, such as `250.4 ms` for a
 /// bound of 250 ms.
 pub(crate) fn format_over_bound(value: Span, bound: Span) -> String {
-    let steps: &[u64] = match value.0 {
+    // The units to round down to, in microseconds, coarsest first.
+    let units: &[u64] = match value.0 {
         ..1_000_000 => &[1_000, 100, 10],
         1_000_000..10_000_000 => &[100_000, 10_000, 1_000, 100, 10],
         _ => &[1_000_000, 100_000, 10_000, 1_000, 100, 10],
     };
-    let mut rounded = steps.iter().map(|step| Span(value.0 / step * step));
-    format_exact(rounded.find(|rounded| *rounded > bound || value <= bound).unwrap_or(value))
+    // Take the coarsest unit at which a value above the bound still appears to be above it.
+    for unit in units {
+        let rounded = Span(value.0 / unit * unit);
+        if value <= bound || rounded > bound {
+            return format_exact(rounded);
+        }
+    }
+    format_exact(value)
 }
 
 /// Formats a latency together with the SLO: `261 ms (SLO 250 ms)`.
@@ -269,14 +287,16 @@ pub(crate) fn format_with_slo(latency: Span, slo: Span) -> String {
     format!("{} (SLO {})", format_over_bound(latency, slo), format_exact(slo))
 }
 
+/// Real clients never reach this serial number, so a Byzantine node forged any request that does.
+const FORGED_SERIAL_MIN: u32 = 1 << 31;
+
 /// Describes a log entry: `c1#7`, `a no-op` or `a membership change`.
-pub(super) fn describe_entry(slot: Slot) -> String {
-    match request_for_key(slot.value) {
-        // Real clients never reach serial numbers this high, so a Byzantine node forged the
-        // request.
-        Some((_, serial)) if serial >= 1 << 31 => "a forged request".to_owned(),
+pub(super) fn describe_entry(entry: Slot) -> String {
+    match request_for_key(entry.value) {
+        Some((_, serial)) if serial >= FORGED_SERIAL_MIN => "a forged request".to_owned(),
         Some((client, serial)) => format!("{client}#{serial}"),
-        None if slot.content != 0 => "a membership change".to_owned(),
+        // Of the entries without a request, only a membership change has any content.
+        None if entry.content != 0 => "a membership change".to_owned(),
         None => "a no-op".to_owned(),
     }
 }
@@ -284,11 +304,11 @@ pub(super) fn describe_entry(slot: Slot) -> String {
 /// Describes two log entries so that a reader can tell them apart. If they have the same request ID
 /// but different contents, appends a short digest to each. A block's digest matches the one shown
 /// in protocol messages.
-pub(super) fn describe_distinctly(a: Slot, b: Slot, name: fn(Slot) -> String) -> [String; 2] {
-    let same = a.value == b.value && a.content != b.content;
-    [a, b].map(|slot| match name(slot) {
-        named if same => format!("{named} with digest #{}", short(slot.content)),
-        named => named,
+pub(super) fn describe_distinctly(a: Slot, b: Slot, describe: fn(Slot) -> String) -> [String; 2] {
+    let needs_digest = a.value == b.value && a.content != b.content;
+    [a, b].map(|entry| {
+        let name = describe(entry);
+        if needs_digest { format!("{name} with digest #{}", short(entry.content)) } else { name }
     })
 }
 

@@ -1,12 +1,17 @@
-//! Typed facts about a finding, derived from its subject and its evidence records.
+//! Typed facts about a finding (a reported violation of a property). They are derived from its
+//! *subject*, the node, request or other entity that it is about, and from its *evidence*, the
+//! trace records that demonstrate it.
 //!
 //! `Finding::text` is user-facing and may be reworded at any time. Code that needs to know which
 //! requests or nodes a finding involves should use this module instead.
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
+
 use super::failures::linearizable;
 use super::finding::{Finding, Subject, request_for_key};
+use super::progress::message_backlog;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record};
 
 /// A client and its serial number for one request.
@@ -20,16 +25,20 @@ pub(crate) struct Evidence<'a> {
     /// If the protocol decides a single value, the names of the values that these records show to
     /// be chosen. `None` if it decides a log.
     pub(crate) chosen: Option<Vec<String>>,
-    /// The node that has contradicted its own decision, if no second node had shared that.
+    /// The node that contradicted its own decision, if no other node had made that decision.
     pub(crate) lone_decider: Option<Address>,
 }
 
 impl<'a> Evidence<'a> {
-    /// Looks up the evidence records of a finding.
-    pub(crate) fn of(finding: &'a Finding, record: impl Fn(EventId) -> Option<&'a Record>) -> Self {
+    /// Looks up the evidence records of a finding. Leaves `chosen` and `lone_decider` unset, for
+    /// the caller to fill in.
+    pub(crate) fn of(
+        finding: &'a Finding,
+        look_up: impl Fn(EventId) -> Option<&'a Record>,
+    ) -> Self {
         Evidence {
             finding,
-            records: finding.evidence.iter().filter_map(|id| record(*id)).collect(),
+            records: finding.evidence.iter().filter_map(|id| look_up(*id)).collect(),
             chosen: None,
             lone_decider: None,
         }
@@ -37,34 +46,40 @@ impl<'a> Evidence<'a> {
 
     /// Returns the protocol event that raised the finding, if any.
     pub(crate) fn protocol_event(&self) -> Option<&'a ProtocolEvent> {
-        match &self.records.iter().find(|record| record.id == self.finding.event)?.what {
-            EventKind::Noted(note) => Some(note),
+        let trigger = self.records.iter().find(|record| record.id == self.finding.event)?;
+        match &trigger.what {
+            EventKind::Noted(event) => Some(event),
             _ => None,
         }
     }
 
     /// Returns the requests that the finding is about.
     pub(crate) fn requests(&self) -> BTreeSet<Request> {
+        // A finding about the whole cluster concerns no particular request, even if it cites one.
         if self.finding.subject == Subject::World {
             return BTreeSet::new();
         }
-        // If a single read is at fault, keep it but exclude the other requests that wrote or read
-        // the same value. Those requests behaved correctly.
-        let read = self.bad_read();
-        let is_disputed = |record: &&&Record| {
-            read.is_none_or(|read| read.id == record.id || value(read) != value(record))
-        };
-        let named = self.records.iter().filter(is_disputed).filter_map(|record| request(record));
-        let subject = match self.finding.subject {
-            Subject::Call(client, serial) => Some((client, serial)),
-            _ => None,
-        };
-        named.chain(subject).collect()
+
+        let bad_read = self.bad_read();
+        let mut requests = BTreeSet::new();
+        for record in &self.records {
+            // If a single read is at fault, keep it but exclude the other requests that wrote or
+            // read the same value. Those requests behaved correctly.
+            let is_correct =
+                bad_read.is_some_and(|read| read.id != record.id && value(read) == value(record));
+            if !is_correct && let Some(request) = request(record) {
+                requests.insert(request);
+            }
+        }
+        if let Subject::Call(client, serial) = self.finding.subject {
+            requests.insert((client, serial));
+        }
+        requests
     }
 
     /// Returns the nodes that the finding is about: those in the evidence, then the subject.
     pub(crate) fn nodes(&self) -> Vec<Address> {
-        let Finding { subject, event, .. } = *self.finding;
+        let Finding { subject, event: trigger, .. } = *self.finding;
         let mut nodes = Vec::new();
         for record in &self.records {
             match record.what {
@@ -72,9 +87,17 @@ impl<'a> Evidence<'a> {
                 // it did nothing wrong. The exception is a finding about conflicting decisions for
                 // a slot, which concerns both deciding nodes.
                 EventKind::Noted(ProtocolEvent::Decided { .. })
-                    if record.id != event && !matches!(subject, Subject::Slot(_)) => {}
+                    if record.id != trigger && !matches!(subject, Subject::Slot(_)) => {}
+                // For a vote, list the candidate that received it. For any other record, list the
+                // node that reported it.
                 EventKind::Noted(ProtocolEvent::Voted { candidate, .. }) => nodes.push(candidate),
-                _ => nodes.extend(record.who.filter(|who| who.is_node())),
+                _ => {
+                    if let Some(source) = record.who
+                        && source.is_node()
+                    {
+                        nodes.push(source);
+                    }
+                }
             }
         }
         match subject {
@@ -91,19 +114,27 @@ impl<'a> Evidence<'a> {
         if self.finding.property != linearizable::KIND.property {
             return None;
         }
-        let reads = || self.records.iter().copied().filter(|record| is_read(record));
-        let newest = reads().next_back()?;
-        let agree = reads().all(|read| value(read) == value(newest));
-        reads().rfind(|read| value(read).is_none()).or(agree.then_some(newest))
+        let reads = self.records.iter().copied().filter(|record| is_read(record));
+        // A read that found the key unset is the wrong one: the initial state precedes every write,
+        // so that read cannot be ordered later.
+        if let Some(empty_read) = reads.clone().rfind(|read| value(read).is_none()) {
+            return Some(empty_read);
+        }
+        // If all cited reads returned the same value, blame the last of them.
+        let last_read = reads.clone().next_back()?;
+        reads.map(value).all_equal().then_some(last_read)
     }
 
-    pub(crate) fn is_of_queue(&self) -> bool {
+    /// Returns whether the finding is about a message queue: it has a backlog, or one of its
+    /// messages was processed twice.
+    pub(crate) fn is_about_queue(&self) -> bool {
         let finding = self.finding;
-        finding.property == super::progress::message_backlog::KIND.property
-            || finding.is_repeated_work() && matches!(finding.subject, Subject::Node(_))
+        finding.property == message_backlog::KIND.property
+            || (finding.is_repeated_work() && matches!(finding.subject, Subject::Node(_)))
     }
 
-    /// Returns whether a client read a value that no client had written.
+    /// Returns whether a client read a value that no client had written. The result is meaningful
+    /// only for a linearizability violation.
     pub(crate) fn is_invented_value(&self) -> bool {
         // A read of a never-written value is the only linearizability violation whose evidence is a
         // single record (the read). All others cite at least two requests.
@@ -115,7 +146,7 @@ impl<'a> Evidence<'a> {
 /// entry.
 pub(crate) fn request(record: &Record) -> Option<Request> {
     match &record.what {
-        EventKind::Client(note) => note.call().map(|call| (call.client, call.serial)),
+        EventKind::Client(report) => report.call().map(|call| (call.client, call.serial)),
         EventKind::Noted(
             ProtocolEvent::Appended { entry, .. }
             | ProtocolEvent::Prepared { entry, .. }

@@ -9,6 +9,14 @@
 //! traced.
 //!
 //! CONTRIBUTING.md says how to add an oracle.
+//!
+//! ```text
+//! trace record --> GroundTruth --> each subscribed Oracle --> Signal (start or end) --> Verdict
+//! ```
+//!
+//! The *ground truth* is the actual state of the cluster, rebuilt from the records. A *finding*
+//! describes one violation, and a *verdict* sums up one property. Each oracle is declared by a
+//! [`Kind`], and listed in [`ORACLES`].
 
 pub(crate) mod client_harm;
 pub(crate) mod display_names;
@@ -37,8 +45,9 @@ pub use crate::compat::modules::oracles::*;
 pub use crate::compat::types::oracles::*;
 use display_names::Property;
 
-use crate::sim::CallEvent;
-use crate::sim::{Address, ClientReport, EventId, EventKind, Instant, ProtocolEvent, Record, Span};
+use crate::sim::{
+    Address, CallEvent, ClientReport, EventId, EventKind, Instant, ProtocolEvent, Record, Span,
+};
 
 /// The time bounds that oracles check, and the protocol's name for an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -103,7 +112,8 @@ impl Subscriptions {
     pub const TRANSACTIONS: Subscriptions = Subscriptions(1 << 10);
     /// Subscribes to the start and end of overload at a node.
     pub const LOAD: Subscriptions = Subscriptions(1 << 11);
-    /// Subscribes to the decisions that show repeated work.
+    /// Subscribes to the records needed to detect work that is done twice: a write that is applied
+    /// again, and the delivery and processing of queued messages.
     pub(crate) const WORK: Subscriptions = Subscriptions(1 << 12);
     /// Subscribes to probe requests from monitors, which are kept separate from client requests.
     pub const PROBES: Subscriptions = Subscriptions(1 << 14);
@@ -128,7 +138,9 @@ impl Subscriptions {
     /// disk record.
     const fn of(record: &Record) -> Subscriptions {
         match &record.what {
-            EventKind::Call(CallEvent::Decision(it)) if it.kind.shows_work() => Subscriptions::WORK,
+            EventKind::Call(CallEvent::Decision(decision)) if decision.kind.shows_work() => {
+                Subscriptions::WORK
+            }
             EventKind::Sent { .. }
             | EventKind::Delivered { .. }
             | EventKind::Withheld { .. }
@@ -136,46 +148,46 @@ impl Subscriptions {
             | EventKind::Call(_)
             | EventKind::Saved { .. }
             | EventKind::Synced { .. } => Subscriptions::NOTHING,
-            EventKind::Noted(note) => match note {
-                ProtocolEvent::Role { .. } => Subscriptions::ROLES,
-                ProtocolEvent::Holds(_) | ProtocolEvent::Found(_) => Subscriptions::COPIES,
-                ProtocolEvent::Voted { .. } | ProtocolEvent::Prepared { .. } => {
-                    Subscriptions::VOTES
-                }
-                ProtocolEvent::Decided { .. } => Subscriptions::DECISIONS,
-                ProtocolEvent::Suspects(_)
-                | ProtocolEvent::Trusts(_)
-                | ProtocolEvent::Buries(_) => Subscriptions::SUSPICIONS,
-                ProtocolEvent::Accuses { .. } => Subscriptions::EVIDENCE,
-                ProtocolEvent::Appended { .. }
-                | ProtocolEvent::Truncated { .. }
-                | ProtocolEvent::Restored(_)
-                | ProtocolEvent::Stored { .. } => Subscriptions::LOGS,
-                ProtocolEvent::TransactionBegan { .. }
-                | ProtocolEvent::TransactionVoted { .. }
-                | ProtocolEvent::TransactionEnded { .. } => Subscriptions::TRANSACTIONS,
-                ProtocolEvent::Overloaded { .. }
-                | ProtocolEvent::Taken { .. }
-                | ProtocolEvent::Relieved => Subscriptions::LOAD,
-                ProtocolEvent::Contained { .. }
-                | ProtocolEvent::Impaired { .. }
-                | ProtocolEvent::Mended { .. }
-                | ProtocolEvent::Repairs
-                | ProtocolEvent::Instance(_)
-                | ProtocolEvent::Other(..) => Subscriptions::REST,
-            },
-            EventKind::Client(note) => match (note, record.who) {
-                (
-                    ClientReport::Saw(_)
-                    | ClientReport::Watches { .. }
-                    | ClientReport::Judged { .. },
-                    _,
-                ) => Subscriptions::VIEWS,
-                (_, Some(Address::Monitor(_))) => Subscriptions::PROBES,
+            EventKind::Noted(event) => Subscriptions::of_protocol_event(event),
+            EventKind::Client(
+                ClientReport::Saw(_) | ClientReport::Watches { .. } | ClientReport::Judged { .. },
+            ) => Subscriptions::VIEWS,
+            // Monitors report their probes in the same form as clients report requests.
+            EventKind::Client(_) => match record.who {
+                Some(Address::Monitor(_)) => Subscriptions::PROBES,
                 _ => Subscriptions::CALLS,
             },
             EventKind::Life(_) | EventKind::Booted => Subscriptions::LIVES,
             _ => Subscriptions::REST,
+        }
+    }
+
+    const fn of_protocol_event(event: &ProtocolEvent) -> Subscriptions {
+        match event {
+            ProtocolEvent::Role { .. } => Subscriptions::ROLES,
+            ProtocolEvent::Holds(_) | ProtocolEvent::Found(_) => Subscriptions::COPIES,
+            ProtocolEvent::Voted { .. } | ProtocolEvent::Prepared { .. } => Subscriptions::VOTES,
+            ProtocolEvent::Decided { .. } => Subscriptions::DECISIONS,
+            ProtocolEvent::Suspects(_) | ProtocolEvent::Trusts(_) | ProtocolEvent::Buries(_) => {
+                Subscriptions::SUSPICIONS
+            }
+            ProtocolEvent::Accuses { .. } => Subscriptions::EVIDENCE,
+            ProtocolEvent::Appended { .. }
+            | ProtocolEvent::Truncated { .. }
+            | ProtocolEvent::Restored(_)
+            | ProtocolEvent::Stored { .. } => Subscriptions::LOGS,
+            ProtocolEvent::TransactionBegan { .. }
+            | ProtocolEvent::TransactionVoted { .. }
+            | ProtocolEvent::TransactionEnded { .. } => Subscriptions::TRANSACTIONS,
+            ProtocolEvent::Overloaded { .. }
+            | ProtocolEvent::Taken { .. }
+            | ProtocolEvent::Relieved => Subscriptions::LOAD,
+            ProtocolEvent::Contained { .. }
+            | ProtocolEvent::Impaired { .. }
+            | ProtocolEvent::Mended { .. }
+            | ProtocolEvent::Repairs
+            | ProtocolEvent::Instance(_)
+            | ProtocolEvent::Other(..) => Subscriptions::REST,
         }
     }
 }
@@ -262,7 +274,7 @@ pub trait Oracle: Send + Sync + Debug {
         None
     }
 
-    /// Like [`Oracle::unended`], for an oracle that needs the ground truth to tell.
+    /// Like [`Oracle::unended`], for an oracle that needs the ground truth to find the violation.
     #[doc(hidden)]
     fn unended_in(&self, _truth: &GroundTruth, now: Instant) -> Option<Finding> {
         self.unended(now)
@@ -275,6 +287,7 @@ pub trait Oracle: Send + Sync + Debug {
         false
     }
 
+    /// Returns the id of the property that the oracle checks.
     fn property(&self) -> &'static str {
         self.kind().property
     }
@@ -339,7 +352,7 @@ pub(crate) static CATALOGUE: &[&Property] = &[
     &failures::windowed_slos::SERVED_PROPERTY,
     &failures::windowed_slos::WHOLE_PROPERTY,
     &failures::windowed_slos::FRESH_PROPERTY,
-    &failures::windowed_slos::FAST_PROPERTY,
+    &failures::windowed_slos::SLOWDOWN_PROPERTY,
     &progress::consensus_progress::PROPERTY,
     &progress::convergence::PROPERTY,
     &progress::strong_completeness::PROPERTY,
@@ -354,6 +367,7 @@ pub(crate) static CATALOGUE: &[&Property] = &[
 
 /// Every oracle, in the order in which they receive each record.
 pub static ORACLES: &[&Kind] = &{
+    // This is `CATALOGUE` mapped to its kinds. Iterators are not available at compile time.
     let mut kinds = [CATALOGUE[0].kind; CATALOGUE.len()];
     let mut index = 0;
     while index < kinds.len() {

@@ -1,10 +1,23 @@
 //! The failure impact of a run: what failed, when it began, and a weighted score.
+//!
+//! A late response adds 1 to the score, and any other failure adds [`GIVEN_UP`]. Experiments
+//! compare runs by this score. The nodes that each fault affected are recorded too.
+//!
+//! The failures come from *findings*, the violations that the property checkers report. Pass each
+//! trace record to `hear`, and call `close` when the run ends. To compare with the findings of
+//! another run, use `same` for failures of the same requests or nodes, and `like` for any failures
+//! of a similar kind within a period.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::failures::latency_slo;
+use super::finding_facts::Request;
+use super::progress::consensus_progress;
 use super::{Finding, GroundTruth, Severity, Signal, Subject};
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, ClientReport, EventKind, FaultId, Instant, ProtocolEvent, Record, Span};
+use crate::sim::{
+    Address, ClientReport, EventKind, FaultId, FaultPrimitive, Instant, ProtocolEvent, Record, Span,
+};
 
 /// Weight of an unanswered request or any other failure, relative to a late response, which has
 /// weight 1.
@@ -15,8 +28,8 @@ pub const GIVEN_UP: u32 = 4;
 struct Failure {
     property: &'static str,
     subject: Subject,
-    /// Whether the failure violates a safety guarantee, as opposed to being a late or failed
-    /// request or a stall.
+    /// Whether the failure violates a safety property or a service's success rate or completeness
+    /// objective, as opposed to being a late or failed request or a lack of progress.
     violates_guarantee: bool,
     /// Time at which the failure began. For a slow or failed request, this is when the request was
     /// sent, because the time at which it is reported varies with its latency.
@@ -29,6 +42,7 @@ struct Failure {
 struct FaultExtent {
     nodes: BTreeSet<Address>,
     since: Instant,
+    /// Time at which the fault was healed, or the maximum time while it is active.
     until: Instant,
     /// Whether one of the affected nodes was a leader when the fault was applied.
     affected_leader: bool,
@@ -38,11 +52,12 @@ struct FaultExtent {
 #[derive(Clone, Debug, Default)]
 pub struct FailureImpact {
     failures: Vec<Failure>,
-    request_start_times: BTreeMap<(Address, u32), Instant>,
+    request_start_times: BTreeMap<Request, Instant>,
     fault_extents: SmallMap<FaultId, FaultExtent>,
     leaders: BTreeSet<Address>,
-    /// Number of responses and their total latency.
-    response_totals: (u32, Span),
+    response_count: u32,
+    /// The sum of the latencies of all responses.
+    total_latency: Span,
 }
 
 impl FailureImpact {
@@ -52,47 +67,61 @@ impl FailureImpact {
             EventKind::Client(ClientReport::Called { call, .. }) => {
                 self.request_start_times.insert((call.client, call.serial), record.at);
             }
+            // The mean latency covers only clients, not the probes of monitors.
             EventKind::Client(ClientReport::Returned { call, .. })
                 if matches!(call.client, Address::Client(_)) =>
             {
-                let called = self.request_start_times.get(&(call.client, call.serial));
-                let (count, took) = self.response_totals;
-                let waited = called.map_or(Span::ZERO, |at| record.at.since(*at));
-                self.response_totals = (count + 1, took + waited);
+                if let Some(start) = self.request_start_times.get(&(call.client, call.serial)) {
+                    self.total_latency = self.total_latency + record.at.since(*start);
+                }
+                self.response_count += 1;
             }
             EventKind::Pulled { fault, lever: primitive } => {
-                let held = primitive.held().into_iter().flatten().filter(|who| who.is_node());
-                let (since, until) = (record.at, Instant(u64::MAX));
-                let extent =
-                    FaultExtent { nodes: BTreeSet::new(), since, until, affected_leader: false };
-                let extent = self.fault_extents.entry(*fault).or_insert(extent);
-                extent.nodes.extend(held);
-                extent.affected_leader |= !extent.nodes.is_disjoint(&self.leaders);
-            }
-            EventKind::Noted(ProtocolEvent::Role { role, .. }) => {
-                if let Some(who) = record.who.filter(|_| role.leads()) {
-                    self.leaders.insert(who);
-                } else if let Some(who) = &record.who {
-                    self.leaders.remove(who);
-                }
+                self.extend_fault(*fault, primitive, record.at);
             }
             EventKind::Healed(fault) => {
                 if let Some(extent) = self.fault_extents.get_mut(fault) {
                     extent.until = record.at;
                 }
             }
+            EventKind::Noted(ProtocolEvent::Role { role, .. }) => match record.who {
+                Some(node) if role.leads() => {
+                    self.leaders.insert(node);
+                }
+                Some(node) => {
+                    self.leaders.remove(&node);
+                }
+                None => {}
+            },
             _ => {}
         }
-        signals.iter().filter_map(Signal::raised).for_each(|finding| self.add(finding));
+
+        for finding in signals.iter().filter_map(Signal::raised) {
+            self.add_failure(finding);
+        }
     }
 
-    fn add(&mut self, finding: &Finding) {
+    /// Records the nodes that `fault` affects through `primitive`, one of its low-level effects.
+    fn extend_fault(&mut self, fault: FaultId, primitive: &FaultPrimitive, now: Instant) {
+        let extent = self.fault_extents.entry(fault).or_insert(FaultExtent {
+            nodes: BTreeSet::new(),
+            since: now,
+            until: Instant(u64::MAX),
+            affected_leader: false,
+        });
+        let targets = primitive.held().unwrap_or_default();
+        extent.nodes.extend(targets.iter().filter(|target| target.is_node()));
+        extent.affected_leader |= !extent.nodes.is_disjoint(&self.leaders);
+    }
+
+    fn add_failure(&mut self, finding: &Finding) {
         let weight = match finding.grade {
+            // A deviation is a tolerated internal error, not a failure.
             Severity::Deviation => return,
-            Severity::Failure if finding.property == "on time" => 1,
+            Severity::Failure if finding.property == latency_slo::KIND.property => 1,
             Severity::Failure | Severity::Breach | Severity::Stall => GIVEN_UP,
         };
-        let called = match finding.subject {
+        let request_start = match finding.subject {
             Subject::Call(client, serial) => {
                 self.request_start_times.get(&(client, serial)).copied()
             }
@@ -102,22 +131,24 @@ impl FailureImpact {
             property: finding.property,
             subject: finding.subject,
             violates_guarantee: finding.violates_guarantee(),
-            at: called.unwrap_or(finding.at),
+            at: request_start.unwrap_or(finding.at),
             weight,
         });
     }
 
     /// Adds a failure for each request that is overdue but still pending when the run ends. No
     /// trace record reports these.
-    pub fn close(&mut self, truth: &GroundTruth, (now, within): (Instant, Span)) {
-        let overdue = truth.history().open().filter(|call| now.since(call.called_at) > within);
-        self.failures.extend(overdue.map(|call| Failure {
-            property: "on time",
-            subject: Subject::Call(call.call.0, call.call.1),
-            violates_guarantee: false,
-            at: call.called_at,
-            weight: GIVEN_UP,
-        }));
+    pub fn close(&mut self, truth: &GroundTruth, (now, slo): (Instant, Span)) {
+        for request in truth.history().open().filter(|request| now.since(request.called_at) > slo) {
+            let (client, serial) = request.call;
+            self.failures.push(Failure {
+                property: latency_slo::KIND.property,
+                subject: Subject::Call(client, serial),
+                violates_guarantee: false,
+                at: request.called_at,
+                weight: GIVEN_UP,
+            });
+        }
     }
 
     /// Returns the earliest and latest start times of `findings`, or `None` if none occurred in
@@ -126,45 +157,45 @@ impl FailureImpact {
         &self,
         findings: impl Iterator<Item = &'a Finding>,
     ) -> Option<(Instant, Instant)> {
-        let sought: BTreeSet<_> = findings.map(|found| (found.property, found.subject)).collect();
-        let known = self.failures.iter().filter(|f| sought.contains(&(f.property, f.subject)));
-        known.fold(None, |span, failure| {
-            let (first, last) = span.unwrap_or((failure.at, failure.at));
-            Some((first.min(failure.at), last.max(failure.at)))
-        })
+        let keys: BTreeSet<_> =
+            findings.map(|finding| (finding.property, finding.subject)).collect();
+        let start_times = self
+            .failures
+            .iter()
+            .filter(|failure| keys.contains(&(failure.property, failure.subject)))
+            .map(|failure| failure.at);
+        Some((start_times.clone().min()?, start_times.max()?))
     }
 
     /// Returns the count and total weight of the failures that are similar to `finding` and began
     /// in the given period.
     pub fn like(&self, finding: &Finding, (begin, end): (Instant, Instant)) -> (u32, u32) {
-        // Slow requests, failed requests and lack of progress all count as similar to each other.
-        // Any other finding is similar only to violations of the same property.
-        let breaks = finding.violates_guarantee();
-        let is_call =
-            !breaks && (finding.grade != Severity::Stall || finding.property == "progress");
-        let alike = self.failures.iter().filter(|failure| {
-            failure.violates_guarantee == breaks
-                && (is_call || failure.property == finding.property)
+        // A guarantee violation is similar only to violations of the same property, and so is a
+        // stall other than a lack of consensus progress. Any other finding, such as a slow or
+        // failed request, is similar to every failure that violates no guarantee.
+        let violates_guarantee = finding.violates_guarantee();
+        let is_stall_outside_consensus = finding.grade == Severity::Stall
+            && finding.property != consensus_progress::KIND.property;
+        let matches_any_property = !violates_guarantee && !is_stall_outside_consensus;
+
+        count_and_weight(self.failures.iter().filter(|failure| {
+            failure.violates_guarantee == violates_guarantee
+                && (matches_any_property || failure.property == finding.property)
                 && (begin..=end).contains(&failure.at)
-        });
-        alike.fold((0, 0), |(count, all), failure| (count + 1, all + failure.weight))
+        }))
     }
 
     /// Looks for each of `findings` among this run's failures, and returns the count and total
     /// weight of the matches.
     pub fn same<'a>(&self, findings: impl Iterator<Item = &'a Finding>) -> (u32, u32) {
-        // Match slow and failed requests by request ID alone, ignoring the violated property. A
-        // request that is slow in one run may fail outright in another.
-        let class = |property: &'static str, breaks: bool, subject: Subject| {
-            let is_call = !breaks && matches!(subject, Subject::Call(..));
-            ((!is_call).then_some(property), subject)
-        };
-        let sought = findings.map(|f| class(f.property, f.violates_guarantee(), f.subject));
-        let sought: BTreeSet<_> = sought.collect();
-        let ours = self.failures.iter();
-        let ours =
-            ours.filter(|f| sought.contains(&class(f.property, f.violates_guarantee, f.subject)));
-        ours.fold((0, 0), |(count, all), failure| (count + 1, all + failure.weight))
+        let keys: BTreeSet<_> = findings
+            .map(|finding| {
+                match_key(finding.property, finding.subject, finding.violates_guarantee())
+            })
+            .collect();
+        count_and_weight(self.failures.iter().filter(|failure| {
+            keys.contains(&match_key(failure.property, failure.subject, failure.violates_guarantee))
+        }))
     }
 
     /// Returns the total weight of all failures.
@@ -176,21 +207,20 @@ impl FailureImpact {
     pub fn breaches(&self, (begin, end): (Instant, Instant)) -> usize {
         self.failures
             .iter()
-            .filter(|f| f.violates_guarantee && (begin..=end).contains(&f.at))
+            .filter(|failure| failure.violates_guarantee && (begin..=end).contains(&failure.at))
             .count()
     }
 
     /// Returns the mean response latency.
     pub fn answer_time(&self) -> Span {
-        let (count, took) = self.response_totals;
-        Span(took.0 / u64::from(count.max(1)))
+        Span(self.total_latency.0 / u64::from(self.response_count.max(1)))
     }
 
     /// Returns the names of the violated guarantees.
     pub fn broken(&self) -> BTreeSet<&'static str> {
         self.failures
             .iter()
-            .filter(|f| f.violates_guarantee)
+            .filter(|failure| failure.violates_guarantee)
             .map(|failure| failure.property)
             .collect()
     }
@@ -204,10 +234,30 @@ impl FailureImpact {
     pub fn max_affected_nodes(&self, faults: impl Iterator<Item = FaultId>) -> usize {
         let extents: Vec<&FaultExtent> =
             faults.filter_map(|fault| self.fault_extents.get(&fault)).collect();
-        let at_once = extents.iter().map(|last| {
-            let then = extents.iter().filter(|it| (it.since..it.until).contains(&last.since));
-            then.flat_map(|it| &it.nodes).collect::<BTreeSet<_>>().len()
-        });
-        at_once.max().unwrap_or_default()
+        // The number can only rise when a fault begins.
+        extents.iter().map(|extent| affected_at(&extents, extent.since)).max().unwrap_or(0)
     }
+}
+
+/// Counts the nodes that at least one of the faults affected at `time`.
+fn affected_at(extents: &[&FaultExtent], time: Instant) -> usize {
+    let active = extents.iter().filter(|extent| (extent.since..extent.until).contains(&time));
+    active.flat_map(|extent| &extent.nodes).collect::<BTreeSet<_>>().len()
+}
+
+/// Returns the key by which failures in different runs are matched: their property and subject.
+///
+/// Slow and failed requests are matched by request ID alone, because a request that is slow in one
+/// run may fail outright in another.
+fn match_key(
+    property: &'static str,
+    subject: Subject,
+    violates_guarantee: bool,
+) -> (Option<&'static str>, Subject) {
+    let is_slow_or_failed_request = !violates_guarantee && matches!(subject, Subject::Call(..));
+    if is_slow_or_failed_request { (None, subject) } else { (Some(property), subject) }
+}
+
+fn count_and_weight<'a>(failures: impl Iterator<Item = &'a Failure>) -> (u32, u32) {
+    failures.fold((0, 0), |(count, weight), failure| (count + 1, weight + failure.weight))
 }

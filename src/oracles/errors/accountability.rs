@@ -1,4 +1,5 @@
-//! Accountability: after a fork, evidence identifies the nodes that caused it, and no others.
+//! Accountability: after a fork (two conflicting decisions), evidence identifies the nodes that
+//! caused it, and no others.
 //!
 //! If agreement is violated, more than `f` of the `n` nodes have broken the protocol. Their
 //! signatures prove it, so once the correct nodes can communicate again, evidence must accuse at
@@ -6,22 +7,25 @@
 //! node. A node counts as faulty if its disk was wiped, or if a crash lost writes that it had not
 //! waited for, because it may forget its vote and vote again.
 //!
-//! If the faulty nodes are a quorum, they can decide a block whose votes no correct node keeps. No
-//! evidence is required then. Nor is it if a correct node restarts after the first of the two
-//! decisions, because it keeps only the precommits of a decided block.
+//! The evidence comes from the votes that correct nodes have stored, so none is required if those
+//! votes may be gone:
+//! - The faulty nodes are a quorum. They can decide a block whose votes no correct node keeps.
+//! - A correct node restarts after the first of the two decisions. Of the votes on a decided block,
+//!   it keeps only the precommits.
 //!
 //! Idle nodes send no messages, so the time limit for the evidence starts with a client's request.
 
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
+use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::collections::SmallMap;
 use crate::sim::kernel::faults::disk_writes::FSYNC;
 use crate::sim::kernel::faults::misconfiguration::Setting;
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, NodeSelector,
-    ProcessState, ProtocolEvent, Record, Span,
+    Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, ProcessState,
+    ProtocolEvent, Record, Span,
 };
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -42,6 +46,7 @@ pub static KIND: Kind = Kind {
     make: |bounds, nodes| Box::new(Accountability::new(bounds.progress_within, nodes)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "accountability",
@@ -55,115 +60,40 @@ pub(crate) static PROPERTY: Property = Property {
 /// enough faulty nodes are accused in time. It also checks that no correct node is accused.
 #[derive(Clone, Debug)]
 struct Accountability {
-    within: Span,
+    /// Time within which enough nodes must be accused.
+    time_limit: Span,
     /// Minimum number of nodes that must be accused: `f + 1`.
-    needed: usize,
+    accusations_needed: usize,
     /// The size of a quorum: more than two thirds of the nodes.
     quorum: usize,
     accused_nodes: BTreeSet<Address>,
-    /// The nodes that were Byzantine or lost their persisted state.
-    faulty_nodes: BTreeSet<Address>,
-    /// The nodes that were Byzantine or lost any write. A node whose disk was wiped while it was
-    /// still empty is not among them.
-    damaged_nodes: BTreeSet<Address>,
+    /// The faulty nodes, which evidence may rightly accuse: those that were Byzantine, restarted
+    /// with an empty disk, or lost writes that they had not waited for.
+    accusable_nodes: BTreeSet<Address>,
+    /// The nodes that were Byzantine or lost any disk write. An accusable node lacks votes only if
+    /// it is also in this set, because its disk may have been empty when it was wiped.
+    byzantine_or_lost_writes: BTreeSet<Address>,
     /// The nodes that a fault has let send votes before they were durable.
     unsynced_voters: BTreeSet<Address>,
-    /// Whether `fsync` has been off, so that every node has done so.
+    /// Whether `fsync` has been off, which lets every node send votes before they are durable.
     has_skipped_fsync: bool,
     /// The nodes that have booted at least once. Another boot of such a node is a restart.
     booted: BTreeSet<Address>,
+    /// The node that the previous record restarted, if any.
     just_restarted: Option<Address>,
     /// The active faults that may prevent correct nodes from communicating.
     disruptive_faults: BTreeSet<FaultId>,
-    down: SmallMap<Address, ProcessState>,
+    /// The crashed or paused nodes.
+    stopped_nodes: SmallMap<Address, ProcessState>,
     /// The first decision that conflicted with an earlier one (a fork).
     fork: Option<EventId>,
     /// The earlier decision with which `fork` conflicts.
-    contradicted: Option<EventId>,
+    first_decision: Option<EventId>,
     /// The last restart of a node that was correct at the time.
     last_correct_restart: Option<EventId>,
     /// Time of the first request since there has been a fork and all nodes could communicate.
-    fork_provable_since: Option<Instant>,
-    reported: bool,
-}
-
-impl Accountability {
-    fn new(within: Span, nodes: u16) -> Accountability {
-        Accountability {
-            within,
-            needed: usize::from(nodes.saturating_sub(1) / 3) + 1,
-            quorum: usize::from(nodes) * 2 / 3 + 1,
-            accused_nodes: BTreeSet::new(),
-            faulty_nodes: BTreeSet::new(),
-            damaged_nodes: BTreeSet::new(),
-            unsynced_voters: BTreeSet::new(),
-            has_skipped_fsync: false,
-            booted: BTreeSet::new(),
-            just_restarted: None,
-            disruptive_faults: BTreeSet::new(),
-            down: SmallMap::new(),
-            fork: None,
-            contradicted: None,
-            last_correct_restart: None,
-            fork_provable_since: None,
-            reported: false,
-        }
-    }
-
-    /// Updates the node states and active faults from `record`.
-    fn update_state(&mut self, record: &Record) {
-        if let Some(who) = self.just_restarted.take()
-            && !(record.who == Some(who)
-                && matches!(record.what, EventKind::Noted(ProtocolEvent::Restored(_))))
-        {
-            self.faulty_nodes.insert(who);
-        }
-        match (&record.what, record.who) {
-            (EventKind::Booted, Some(who)) if !self.booted.insert(who) => {
-                self.just_restarted = Some(who);
-            }
-            (EventKind::Noted(ProtocolEvent::Restored(_)), Some(who))
-                if !(self.faulty_nodes.contains(&who) && self.damaged_nodes.contains(&who)) =>
-            {
-                self.last_correct_restart = Some(record.id);
-            }
-            (EventKind::Life(process_state), Some(who)) => match process_state {
-                ProcessState::Up => drop(self.down.remove(&who)),
-                process_state => drop(self.down.insert(who, *process_state)),
-            },
-            (EventKind::Pulled { fault, lever: primitive }, _) => {
-                let byzantine_nodes = byzantine_targets(primitive);
-                if byzantine_nodes.is_empty() {
-                    self.disruptive_faults.insert(*fault);
-                }
-                self.faulty_nodes.extend(byzantine_nodes);
-                self.damaged_nodes.extend(byzantine_nodes);
-                self.unsynced_voters.extend(unsynced_targets(primitive));
-            }
-            (EventKind::Switched { switch: FSYNC, on: false }, _) => self.has_skipped_fsync = true,
-            (EventKind::Forgot { .. }, Some(who)) => {
-                self.damaged_nodes.insert(who);
-                if self.has_skipped_fsync || self.unsynced_voters.contains(&who) {
-                    self.faulty_nodes.insert(who);
-                }
-            }
-            (EventKind::Healed(fault), _) => drop(self.disruptive_faults.remove(fault)),
-            _ => {}
-        }
-    }
-
-    /// Returns whether every quorum includes a node that still has the votes that it counted.
-    fn has_witness(&self) -> bool {
-        self.faulty_nodes.intersection(&self.damaged_nodes).count() < self.quorum
-            && self.last_correct_restart <= self.contradicted
-    }
-
-    fn accused(&mut self, record: &Record, culprit: Address, out: &mut Vec<Signal>) {
-        if self.accused_nodes.insert(culprit) && !self.faulty_nodes.contains(&culprit) {
-            let text = format!("{culprit} is accused, but followed the protocol");
-            out.push(KIND.raised(record, Subject::Node(culprit), &[record.id], text));
-        }
-    }
+    time_limit_started_at: Option<Instant>,
+    has_reported_missing_evidence: bool,
 }
 
 impl Oracle for Accountability {
@@ -172,42 +102,27 @@ impl Oracle for Accountability {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        self.update_state(record);
+        self.check_recovery(record);
+        self.track_faults(record);
+        if let Some(node) = record.who {
+            self.track_node(record, node);
+        }
+
         match record.what {
             EventKind::Noted(ProtocolEvent::Accuses { culprit, .. }) => {
-                self.accused(record, culprit, out);
+                self.check_accusation(record, culprit, out);
             }
-            EventKind::Noted(ProtocolEvent::Decided { entry, .. })
-                if truth.decision().is_some_and(|first| !first.entry.holds_same(&entry)) =>
-            {
-                self.fork.get_or_insert(record.id);
-                self.contradicted = self.contradicted.or(truth.decision().map(|first| first.event));
+            EventKind::Noted(ProtocolEvent::Decided { entry, .. }) => {
+                if let Some(first_decision) = truth.decision()
+                    && !first_decision.entry.holds_same(&entry)
+                {
+                    self.fork.get_or_insert(record.id);
+                    self.first_decision.get_or_insert(first_decision.event);
+                }
             }
             _ => {}
         }
-        let open = self.fork.is_some() && self.accused_nodes.len() < self.needed && !self.reported;
-        if !open
-            || !self.has_witness()
-            || !self.disruptive_faults.is_empty()
-            || !self.down.is_empty()
-        {
-            self.fork_provable_since = None;
-            return;
-        }
-        if matches!(record.what, EventKind::Client(ClientReport::Called { .. })) {
-            self.fork_provable_since.get_or_insert(record.at);
-        }
-        let Some(since) = self.fork_provable_since else { return };
-        if record.at.since(since) >= self.within {
-            self.reported = true;
-            let (named, needed) = (self.accused_nodes.len(), self.needed);
-            let text = format!(
-                "a fork needs at least {needed} nodes to break the protocol's rules, but the \
-                 evidence identifies {named}"
-            );
-            let evidence: Vec<EventId> = self.fork.into_iter().collect();
-            out.push(KIND.raised(record, Subject::World, &evidence, text));
-        }
+        self.check_time_limit(record, out);
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
@@ -215,16 +130,154 @@ impl Oracle for Accountability {
     }
 }
 
-/// Returns the nodes that a low-level fault action makes Byzantine, if any.
-fn byzantine_targets(primitive: &FaultPrimitive) -> &[Address] {
-    match primitive {
-        FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } => byzantine_nodes,
-        _ => &[],
+impl Accountability {
+    fn new(time_limit: Span, nodes: u16) -> Accountability {
+        Accountability {
+            time_limit,
+            // With `n = 3f + 1` nodes, `f` is `(n - 1) / 3`.
+            accusations_needed: usize::from(nodes.saturating_sub(1) / 3) + 1,
+            quorum: usize::from(nodes) * 2 / 3 + 1,
+            accused_nodes: BTreeSet::new(),
+            accusable_nodes: BTreeSet::new(),
+            byzantine_or_lost_writes: BTreeSet::new(),
+            unsynced_voters: BTreeSet::new(),
+            has_skipped_fsync: false,
+            booted: BTreeSet::new(),
+            just_restarted: None,
+            disruptive_faults: BTreeSet::new(),
+            stopped_nodes: SmallMap::new(),
+            fork: None,
+            first_decision: None,
+            last_correct_restart: None,
+            time_limit_started_at: None,
+            has_reported_missing_evidence: false,
+        }
+    }
+
+    /// Marks a node that has just restarted as faulty if it recovered nothing from its disk. A node
+    /// reports its recovered state directly after it boots.
+    fn check_recovery(&mut self, record: &Record) {
+        let Some(node) = self.just_restarted.take() else { return };
+        let has_recovered = record.who == Some(node)
+            && matches!(record.what, EventKind::Noted(ProtocolEvent::Restored(_)));
+        if !has_recovered {
+            self.accusable_nodes.insert(node);
+        }
+    }
+
+    /// Tracks faults as they take effect and are healed, and the `fsync` setting.
+    fn track_faults(&mut self, record: &Record) {
+        match &record.what {
+            EventKind::Pulled { fault, lever: primitive } => {
+                let byzantine_nodes = newly_byzantine(record);
+                // Assume that any fault other than a Byzantine one may disrupt communication.
+                if byzantine_nodes.is_empty() {
+                    self.disruptive_faults.insert(*fault);
+                }
+                self.accusable_nodes.extend(byzantine_nodes);
+                self.byzantine_or_lost_writes.extend(byzantine_nodes);
+                self.unsynced_voters.extend(unsynced_targets(primitive));
+            }
+            EventKind::Healed(fault) => {
+                self.disruptive_faults.remove(fault);
+            }
+            EventKind::Switched { switch: FSYNC, on: false } => self.has_skipped_fsync = true,
+            _ => {}
+        }
+    }
+
+    /// Tracks the crashes, pauses, restarts and lost disk writes of `node`.
+    fn track_node(&mut self, record: &Record, node: Address) {
+        match record.what {
+            EventKind::Booted => {
+                let is_first_boot = self.booted.insert(node);
+                if !is_first_boot {
+                    self.just_restarted = Some(node);
+                }
+            }
+            // The node has recovered its log. Record the restart, unless `has_witness` already
+            // counts the node as having no votes.
+            EventKind::Noted(ProtocolEvent::Restored(_)) => {
+                let may_have_lost_votes = self.accusable_nodes.contains(&node)
+                    && self.byzantine_or_lost_writes.contains(&node);
+                if !may_have_lost_votes {
+                    self.last_correct_restart = Some(record.id);
+                }
+            }
+            EventKind::Life(ProcessState::Up) => {
+                self.stopped_nodes.remove(&node);
+            }
+            EventKind::Life(process_state) => {
+                self.stopped_nodes.insert(node, process_state);
+            }
+            // A crash lost disk writes. If the node sends votes before they are durable, it may
+            // have forgotten one.
+            EventKind::Forgot { .. } => {
+                self.byzantine_or_lost_writes.insert(node);
+                if self.has_skipped_fsync || self.unsynced_voters.contains(&node) {
+                    self.accusable_nodes.insert(node);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Records an accusation, and reports it if the accused node is correct.
+    fn check_accusation(&mut self, record: &Record, accused: Address, out: &mut Vec<Signal>) {
+        let is_new = self.accused_nodes.insert(accused);
+        if is_new && !self.accusable_nodes.contains(&accused) {
+            let text = format!("{accused} is accused, but followed the protocol");
+            out.push(KIND.raised(record, Subject::Node(accused), &[record.id], text));
+        }
+    }
+
+    /// Reports a fork for which too few nodes have been accused within the time limit.
+    fn check_time_limit(&mut self, record: &Record, out: &mut Vec<Signal>) {
+        if !self.is_evidence_expected() {
+            self.time_limit_started_at = None;
+            return;
+        }
+        // Start the time limit at the next client request, because idle nodes exchange nothing.
+        if matches!(record.what, EventKind::Client(ClientReport::Called { .. })) {
+            self.time_limit_started_at.get_or_insert(record.at);
+        }
+
+        if let Some(since) = self.time_limit_started_at
+            && record.at.since(since) >= self.time_limit
+        {
+            self.has_reported_missing_evidence = true;
+            let text = format!(
+                "a fork needs at least {} nodes to break the protocol's rules, but the evidence \
+                 identifies {}",
+                self.accusations_needed,
+                self.accused_nodes.len()
+            );
+            out.push(KIND.raised(record, Subject::World, self.fork.as_slice(), text));
+        }
+    }
+
+    /// Returns whether a fork still lacks evidence that the correct nodes are now able to produce.
+    fn is_evidence_expected(&self) -> bool {
+        let lacks_evidence =
+            self.fork.is_some() && self.accused_nodes.len() < self.accusations_needed;
+        let can_communicate = self.disruptive_faults.is_empty() && self.stopped_nodes.is_empty();
+        lacks_evidence
+            && !self.has_reported_missing_evidence
+            && can_communicate
+            && self.has_witness()
+    }
+
+    /// Returns whether every quorum includes a node that still has the votes that it counted.
+    fn has_witness(&self) -> bool {
+        let nodes_without_votes =
+            self.accusable_nodes.intersection(&self.byzantine_or_lost_writes).count();
+        // Event IDs increase with time, and `None` compares as earlier than any of them.
+        let has_restarted_since_decision = self.last_correct_restart > self.first_decision;
+        nodes_without_votes < self.quorum && !has_restarted_since_decision
     }
 }
 
-/// Returns the nodes whose messages a low-level fault action lets leave before their writes are
-/// durable, if any.
+/// Returns the nodes that a fault's effect lets send messages before their writes are durable.
 fn unsynced_targets(primitive: &FaultPrimitive) -> &[Address] {
     match primitive {
         FaultPrimitive::Early { node }

@@ -22,6 +22,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(AgreementOracle::for_kind(&KIND)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "agreement",
@@ -54,18 +55,23 @@ impl Oracle for AgreementOracle {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let EventKind::Noted(ProtocolEvent::Decided { slot, entry }) = record.what else { return };
-        let (Some(who), Some(first)) = (record.who, truth.decision()) else { return };
-        if !first.entry.holds_same(&entry) && self.reported_slots.insert(slot) {
-            let (by, [old, new]) =
-                (first.by, describe_distinctly(first.entry, entry, describe_entry));
-            let text = if self.kind.property == KIND.property {
-                format!("{by} decided {old} in slot {slot}, but {who} decided {new}")
-            } else {
-                format!("{by} committed {old} at log index {slot}, but {who} committed {new}")
-            };
-            let evidence = [first.event, record.id];
-            out.push(self.kind.raised(record, Subject::Slot(slot), &evidence, text));
+        let Some(node) = record.who else { return };
+        // Compare with the first decision for this slot by any node, which may be this decision.
+        let Some(first) = truth.decision() else { return };
+        if first.entry.holds_same(&entry) || self.reported_slots.contains(&slot) {
+            return;
         }
+        self.reported_slots.insert(slot);
+
+        let first_node = first.by;
+        let [old, new] = describe_distinctly(first.entry, entry, describe_entry);
+        // Use Raft's terms if the oracle runs as "state machine safety".
+        let text = if self.kind.property == KIND.property {
+            format!("{first_node} decided {old} in slot {slot}, but {node} decided {new}")
+        } else {
+            format!("{first_node} committed {old} at log index {slot}, but {node} committed {new}")
+        };
+        out.push(self.kind.raised(record, Subject::Slot(slot), &[first.event, record.id], text));
     }
 
     fn fork(&self) -> Box<dyn Oracle> {

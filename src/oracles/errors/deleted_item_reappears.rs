@@ -23,6 +23,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(Resurrection::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no resurrection",
@@ -32,51 +33,21 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(190, "RESURRECTED", "Deleted data has reappeared."),
 };
 
+/// A delete that a node has stored.
+#[derive(Clone, Copy, Debug)]
+struct Tombstone {
+    /// The delete's version: a timestamp and the address that assigned it.
+    version: (u64, Address),
+    event: EventId,
+}
+
 /// Tracks the keys that each node has deleted, and the keys for which a violation has already been
 /// reported.
 #[derive(Clone, Debug, Default)]
 struct Resurrection {
-    deleted: OrdMap<(Address, u64), ((u64, Address), EventId)>,
+    /// The newest delete for each node and key.
+    tombstones: OrdMap<(Address, u64), Tombstone>,
     reported_keys: BTreeSet<u64>,
-}
-
-impl Resurrection {
-    fn check_stored_version(
-        &mut self,
-        record: &Record,
-        who: Address,
-        held: &StoredVersion,
-        out: &mut Vec<Signal>,
-    ) {
-        let StoredVersion { key, version, value } = *held;
-        let before = self.deleted.get(&(who, key)).copied();
-        if value == DELETED {
-            if before.is_none_or(|(deleted, _)| deleted < version) {
-                self.deleted.insert((who, key), (version, record.id));
-            }
-            return;
-        }
-        let Some((deleted, event)) = before else { return };
-        if version > deleted {
-            self.deleted.remove(&(who, key));
-        } else if self.reported_keys.insert(key) {
-            let text = format!(
-                "{who} deleted k{key}, but has the older value {} again",
-                format_value(value)
-            );
-            out.push(KIND.raised(record, Subject::Key(key), &[event, record.id], text));
-        }
-    }
-
-    /// Discards the oracle's list of keys that node `who` deleted. Called when the node restarts,
-    /// because it then knows only the deletes that its disk retained.
-    fn forget_deletions(&mut self, who: Address) {
-        let after = (who, u64::MIN)..=(who, u64::MAX);
-        let keys: Vec<_> = self.deleted.range(after).map(|(key, _)| *key).collect();
-        for key in keys {
-            self.deleted.remove(&key);
-        }
-    }
 }
 
 impl Oracle for Resurrection {
@@ -85,21 +56,65 @@ impl Oracle for Resurrection {
     }
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(who) = record.who else { return };
+        let Some(node) = record.who else { return };
         match &record.what {
-            EventKind::Noted(ProtocolEvent::Holds(held)) => {
-                self.check_stored_version(record, who, held, out);
+            // A node reports one version when it stores it, and all of them after a restart.
+            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+                self.check_stored_version(record, node, stored, out);
             }
-            EventKind::Noted(ProtocolEvent::Found(copies)) => {
-                copies.iter().for_each(|held| self.check_stored_version(record, who, held, out));
+            EventKind::Noted(ProtocolEvent::Found(recovered)) => {
+                for stored in recovered.iter() {
+                    self.check_stored_version(record, node, stored, out);
+                }
             }
-            EventKind::Booted => self.forget_deletions(who),
+            EventKind::Booted => self.forget_tombstones(node),
             _ => {}
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl Resurrection {
+    /// Compares a version that `node` now stores with its newest delete of the same key.
+    fn check_stored_version(
+        &mut self,
+        record: &Record,
+        node: Address,
+        stored: &StoredVersion,
+        out: &mut Vec<Signal>,
+    ) {
+        let StoredVersion { key, version, value } = *stored;
+        let tombstone = self.tombstones.get(&(node, key)).copied();
+        // A delete is stored as a special value. Remember the newest one.
+        if value == DELETED {
+            if tombstone.is_none_or(|tombstone| tombstone.version < version) {
+                self.tombstones.insert((node, key), Tombstone { version, event: record.id });
+            }
+            return;
+        }
+
+        let Some(tombstone) = tombstone else { return };
+        // A write after the delete rightly recreates the item. An older value resurrects it.
+        if version > tombstone.version {
+            self.tombstones.remove(&(node, key));
+        } else if self.reported_keys.insert(key) {
+            let value = format_value(value);
+            let text = format!("{node} deleted k{key}, but has the older value {value} again");
+            out.push(KIND.raised(record, Subject::Key(key), &[tombstone.event, record.id], text));
+        }
+    }
+
+    /// Forgets the deletes of a node that restarts, because it then knows only those that its disk
+    /// retained.
+    fn forget_tombstones(&mut self, node: Address) {
+        let range = (node, u64::MIN)..=(node, u64::MAX);
+        let keys: Vec<_> = self.tombstones.range(range).map(|(key, _)| *key).collect();
+        for key in keys {
+            self.tombstones.remove(&key);
+        }
     }
 }
 

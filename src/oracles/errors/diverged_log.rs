@@ -3,11 +3,16 @@
 //!
 //! Leader crashes leave such uncommitted suffixes behind, and log repair removes them. Until then,
 //! the node stores entries that will never be used.
+//!
+//! The two cases are checked differently. A conflict with the committed log is looked up whenever a
+//! log changes. The suffix that the leader lacks is computed only at an election or a restart, and
+//! is remembered until the node removes it or crashes.
 
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::Property;
 use crate::oracles::finding::{describe_distinctly, describe_entry};
+use crate::oracles::state::log_tracker::{Decision, Entry};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, EventId, EventKind, ProcessState, ProtocolEvent, Record, Role};
@@ -38,99 +43,21 @@ pub(crate) static PROPERTY: Property = Property {
 /// when a leader is elected or the node restarts.
 #[derive(Clone, Copy, Debug)]
 struct DivergentSuffix {
-    /// The last log index at which the node's log matches the leader's.
-    last_matching_index: u64,
+    /// The first log index at which the node's log differs from the leader's.
+    first_index: u64,
     leader: Address,
-    epoch: u64,
-    elected: EventId,
+    /// The leader's term.
+    term: u64,
+    /// The record at which the leader took office.
+    election: EventId,
 }
 
 /// The divergent-log oracle. It tracks each node's log suffix that the leader lacks, and the nodes
 /// currently reported as divergent.
 #[derive(Clone, Debug, Default)]
 struct DivergedLog {
-    tails: SmallMap<Address, DivergentSuffix>,
+    suffixes: SmallMap<Address, DivergentSuffix>,
     divergent: BTreeSet<Address>,
-}
-
-impl DivergedLog {
-    /// Compares a node's log with that of the leader of the highest epoch.
-    fn compare(&mut self, truth: &GroundTruth, who: Address) {
-        self.tails.remove(&who);
-        let Some((epoch, led)) = truth.last_led() else { return };
-        let (Some(member), Some(leader)) = (truth.member(who), truth.member(led.by)) else {
-            return;
-        };
-        let leads = leader.role == Role::Leader && leader.epoch == epoch;
-        if leads && led.by != who && member.lives() {
-            let last_matching_index = member.log.common(&leader.log);
-            if last_matching_index < member.log.len() {
-                let tail = DivergentSuffix {
-                    last_matching_index,
-                    leader: led.by,
-                    epoch,
-                    elected: leader.took_role,
-                };
-                self.tails.insert(who, tail);
-            }
-        }
-    }
-
-    fn check_log(
-        &mut self,
-        record: &Record,
-        truth: &GroundTruth,
-        who: Address,
-        out: &mut Vec<Signal>,
-    ) {
-        let Some(member) = truth.member(who) else { return };
-        let against_decided =
-            member.log.matching_prefix_len() < member.log.len().min(truth.logs().len());
-        let tail = self.tails.get(&who);
-        if !member.lives() || (!against_decided && tail.is_none()) {
-            if !self.divergent.is_empty() && self.divergent.remove(&who) {
-                out.push(KIND.cleared(record, Subject::Node(who)));
-            }
-            return;
-        }
-        if !self.divergent.insert(who) {
-            return;
-        }
-        let slot = match tail {
-            Some(tail) if !against_decided => tail.last_matching_index + 1,
-            _ => member.log.matching_prefix_len() + 1,
-        };
-        let Some(entry) = member.log.get(slot) else { return };
-        let (what, epoch) = (describe_entry(entry.slot), entry.slot.epoch);
-        let (text, against) = match (tail, truth.logs().get(slot)) {
-            (_, Some(decision)) if against_decided => {
-                let [what, decided] =
-                    describe_distinctly(entry.slot, decision.entry, describe_entry);
-                let term = decision.entry.epoch;
-                let but = format!("but {decided} from term {term} was committed there");
-                (
-                    format!("{who} has {what} from term {epoch} at log index {slot}, {but}"),
-                    decision.event,
-                )
-            }
-            (Some(tail), _) => {
-                let (leader, term) = (tail.leader, tail.epoch);
-                let which = format!("which {leader}, the leader of term {term}, does not have");
-                (
-                    format!("{who} has {what} from term {epoch} at log index {slot}, {which}"),
-                    tail.elected,
-                )
-            }
-            _ => return,
-        };
-        out.push(KIND.raised(record, Subject::Node(who), &[entry.event, against], text));
-    }
-
-    fn check_all_logs(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        for (who, _) in truth.members().filter(|(who, _)| truth.knows(*who)) {
-            self.check_log(record, truth, who, out);
-        }
-    }
 }
 
 impl Oracle for DivergedLog {
@@ -139,37 +66,42 @@ impl Oracle for DivergedLog {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        if let Some(reborn) = truth.just_restarted() {
-            self.compare(truth, reborn);
-            self.check_log(record, truth, reborn, out);
+        if let Some(restarted) = truth.just_restarted() {
+            self.compare_with_leader(truth, restarted);
+            self.check_log(record, truth, restarted, out);
         }
-        let Some(who) = record.who else { return };
+
+        let Some(node) = record.who else { return };
         match &record.what {
             EventKind::Noted(ProtocolEvent::Appended { .. } | ProtocolEvent::Truncated { .. }) => {
-                if let Some(cut) = truth.last_truncation()
-                    && self
-                        .tails
-                        .get(&who)
-                        .is_some_and(|tail| cut.slot <= tail.last_matching_index + 1)
+                // If this record cut the log at or before the suffix's start, the suffix is gone.
+                if let Some(truncation) = truth.last_truncation()
+                    && let Some(suffix) = self.suffixes.get(&node)
+                    && truncation.slot <= suffix.first_index
                 {
-                    self.tails.remove(&who);
+                    self.suffixes.remove(&node);
                 }
-                self.check_log(record, truth, who, out);
+                self.check_log(record, truth, node, out);
             }
+            // An entry is committed for the first time, and may conflict with any node's log.
             EventKind::Noted(ProtocolEvent::Decided { .. }) if truth.first_decided().is_some() => {
-                self.check_all_logs(record, truth, out);
-            }
-            EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch })
-                if truth.last_led().is_some_and(|(newest, _)| newest == *epoch) =>
-            {
-                for (other, _) in truth.members().filter(|(who, _)| truth.knows(*who)) {
-                    self.compare(truth, other);
+                for other in correct_nodes(truth) {
+                    self.check_log(record, truth, other, out);
                 }
-                self.check_all_logs(record, truth, out);
             }
+            // A leader takes office in the highest term so far, so compare every log with its log.
+            EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch })
+                if truth.last_led().is_some_and(|(newest_epoch, _)| newest_epoch == *epoch) =>
+            {
+                for other in correct_nodes(truth) {
+                    self.compare_with_leader(truth, other);
+                    self.check_log(record, truth, other, out);
+                }
+            }
+            // A crashed node does not count as divergent. It is checked again when it restarts.
             EventKind::Life(ProcessState::Down) => {
-                self.tails.remove(&who);
-                self.check_log(record, truth, who, out);
+                self.suffixes.remove(&node);
+                self.check_log(record, truth, node, out);
             }
             _ => {}
         }
@@ -178,6 +110,105 @@ impl Oracle for DivergedLog {
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
+}
+
+impl DivergedLog {
+    /// Recomputes the suffix of a node's log that the leader of the highest term lacks.
+    fn compare_with_leader(&mut self, truth: &GroundTruth, node: Address) {
+        self.suffixes.remove(&node);
+
+        let Some((term, election)) = truth.last_led() else { return };
+        let leader = election.by;
+        let Some(leader_state) = truth.member(leader) else { return };
+        let Some(member) = truth.member(node) else { return };
+        let is_still_leader = leader_state.role == Role::Leader && leader_state.epoch == term;
+        if !is_still_leader || node == leader || !member.lives() {
+            return;
+        }
+
+        let common_len = member.log.common(&leader_state.log);
+        if common_len < member.log.len() {
+            let suffix = DivergentSuffix {
+                first_index: common_len + 1,
+                leader,
+                term,
+                election: leader_state.took_role,
+            };
+            self.suffixes.insert(node, suffix);
+        }
+    }
+
+    /// Raises a finding if a node's log has become divergent, or clears it if it no longer is.
+    fn check_log(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        node: Address,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(member) = truth.member(node) else { return };
+        let log = &member.log;
+        // The node's log conflicts with the committed log if the two stop matching before the
+        // shorter one ends.
+        let committed_len = truth.logs().len();
+        let conflicts_with_commit = log.matching_prefix_len() < log.len().min(committed_len);
+        let suffix = self.suffixes.get(&node);
+
+        let is_divergent = member.lives() && (conflicts_with_commit || suffix.is_some());
+        if !is_divergent {
+            if self.divergent.remove(&node) {
+                out.push(KIND.cleared(record, Subject::Node(node)));
+            }
+            return;
+        }
+        let is_newly_divergent = self.divergent.insert(node);
+        if !is_newly_divergent {
+            return;
+        }
+
+        if conflicts_with_commit {
+            let index = log.matching_prefix_len() + 1;
+            if let Some(entry) = log.get(index)
+                && let Some(commit) = truth.logs().get(index)
+            {
+                let text = describe_conflict(node, index, entry, commit);
+                let evidence = [entry.event, commit.event];
+                out.push(KIND.raised(record, Subject::Node(node), &evidence, text));
+            }
+        } else if let Some(suffix) = suffix
+            && let Some(entry) = log.get(suffix.first_index)
+        {
+            let text = describe_suffix(node, entry, suffix);
+            let evidence = [entry.event, suffix.election];
+            out.push(KIND.raised(record, Subject::Node(node), &evidence, text));
+        }
+    }
+}
+
+/// Iterates over the nodes that have never been Byzantine. Only their logs are known.
+fn correct_nodes(truth: &GroundTruth) -> impl Iterator<Item = Address> {
+    truth.members().map(|(node, _)| node).filter(|node| truth.was_never_byzantine(*node))
+}
+
+/// Describes an entry that differs from the one committed at its index.
+fn describe_conflict(node: Address, index: u64, entry: &Entry, commit: &Decision) -> String {
+    let [stored, committed] = describe_distinctly(entry.slot, commit.entry, describe_entry);
+    format!(
+        "{node} has {stored} from term {} at log index {index}, but {committed} from term {} was \
+         committed there",
+        entry.slot.epoch, commit.entry.epoch
+    )
+}
+
+/// Describes the first entry of a suffix that the leader lacks.
+fn describe_suffix(node: Address, entry: &Entry, suffix: &DivergentSuffix) -> String {
+    let DivergentSuffix { first_index, leader, term, .. } = suffix;
+    format!(
+        "{node} has {} from term {} at log index {first_index}, which {leader}, the leader of \
+         term {term}, does not have",
+        describe_entry(entry.slot),
+        entry.slot.epoch
+    )
 }
 
 #[cfg(test)]

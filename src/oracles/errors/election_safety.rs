@@ -16,6 +16,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(ElectionSafety::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "election safety",
@@ -42,12 +43,19 @@ impl Oracle for ElectionSafety {
         else {
             return;
         };
-        let (Some(who), Some(led)) = (record.who, truth.epoch_leader(epoch)) else { return };
-        if led.by != who && self.reported_terms.insert(epoch) {
-            let (a, b) = (who.min(led.by), who.max(led.by));
-            let text = format!("{a} and {b} were both elected in term {epoch}");
-            out.push(KIND.raised(record, Subject::Epoch(epoch), &[led.event, record.id], text));
+        let Some(node) = record.who else { return };
+        let Some(first_election) = truth.epoch_leader(epoch) else { return };
+        let first_leader = first_election.by;
+        if first_leader == node || self.reported_terms.contains(&epoch) {
+            return;
         }
+        self.reported_terms.insert(epoch);
+
+        let lower = node.min(first_leader);
+        let higher = node.max(first_leader);
+        let text = format!("{lower} and {higher} were both elected in term {epoch}");
+        let evidence = [first_election.event, record.id];
+        out.push(KIND.raised(record, Subject::Epoch(epoch), &evidence, text));
     }
 
     fn fork(&self) -> Box<dyn Oracle> {

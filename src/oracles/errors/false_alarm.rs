@@ -2,14 +2,14 @@
 //! its clients well.
 //!
 //! If the node has a fault, the report is correct: the fault is masked from clients, but the
-//! monitor detects it. Only the ground truth distinguishes the two cases. The report is also
-//! correct if the node gave the monitor a wrong response, whatever the cause, because clients would
-//! get the same response.
+//! monitor detects it. Only the simulator's knowledge of the faults distinguishes the two cases.
+//! The report is also correct if the node gave the monitor a wrong response, whatever the cause,
+//! because clients would get the same response.
 
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::state::observed_health::Cell;
+use crate::oracles::state::observed_health::{Cell, MonitorConfig};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, ClientReport, EventKind, Instant, ProcessState, Record};
 
@@ -24,6 +24,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(FalseAlarm::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no false alarm",
@@ -33,13 +34,21 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::detector(20, "FALSE ALARM", "Its clients are being served."),
 };
 
-/// Tracks the active false alarms as (node, monitor) pairs.
+/// A response that a monitor received to one of its probes.
+#[derive(Clone, Copy, Debug)]
+struct ProbeResponse {
+    monitor: Address,
+    at: Instant,
+}
+
+/// Tracks the active false alarms.
 #[derive(Clone, Debug, Default)]
 struct FalseAlarm {
+    /// The active false alarms, as (node, monitor) pairs.
     active: BTreeSet<(Address, Address)>,
-    /// Recipient and time of the latest response. Used to recognise a justified alarm: if a monitor
-    /// reports a node as unhealthy at the instant it gets a response, that response was wrong.
-    last_response: Option<(Address, Instant)>,
+    /// The latest response. Used to recognise a justified alarm: if a monitor reports a node as
+    /// unhealthy at the instant it gets a response, that response was wrong.
+    last_response: Option<ProbeResponse>,
 }
 
 impl Oracle for FalseAlarm {
@@ -48,41 +57,72 @@ impl Oracle for FalseAlarm {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let views = truth.observed_health();
-        for change in views.changes().iter().filter(|change| change.was == Cell::Alarm) {
+        self.clear_ended_alarms(record, truth, out);
+        match record.what {
+            EventKind::Client(ClientReport::Judged { node, healthy: false, .. }) => {
+                self.check_alarm(record, truth, node, out);
+            }
+            EventKind::Client(ClientReport::Returned { .. }) => {
+                self.last_response =
+                    record.who.map(|monitor| ProbeResponse { monitor, at: record.at });
+            }
+            _ => {}
+        }
+    }
+
+    fn fork(&self) -> Box<dyn Oracle> {
+        Box::new(self.clone())
+    }
+}
+
+impl FalseAlarm {
+    /// Clears the alarms of nodes that have left the state `Cell::Alarm`, in which clients see a
+    /// node as healthy and a monitor does not.
+    fn clear_ended_alarms(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        let changes = truth.observed_health().changes();
+        for change in changes.iter().filter(|change| change.was == Cell::Alarm) {
             if self.active.remove(&(change.node, change.monitor)) {
                 out.push(KIND.cleared(record, Subject::Pair(change.node, change.monitor)));
             }
         }
-        let now = record.who.map(|who| (who, record.at));
-        let node = match record.what {
-            EventKind::Client(ClientReport::Judged { node, healthy: false, .. }) => node,
-            EventKind::Client(ClientReport::Returned { .. }) => {
-                self.last_response = now;
-                return;
-            }
-            _ => return,
+    }
+
+    /// Checks a monitor's report that `node` is unhealthy.
+    fn check_alarm(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        node: Address,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(monitor) = record.who else { return };
+        let mut health_by_monitor = truth.observed_health().of(node);
+        let Some((config, health)) =
+            health_by_monitor.find(|(config, _)| config.monitor == monitor)
+        else {
+            return;
         };
-        let found =
-            views.of(node).find(|(monitor_config, _)| Some(monitor_config.monitor) == record.who);
-        let Some((monitor_config, active)) = found else { return };
+        let MonitorConfig { probe, within: detection_time, .. } = *config;
+
         let is_up = truth.member(node).is_some_and(|member| member.life == ProcessState::Up);
-        let free = is_up
-            && !truth.held_within(node, record.at, monitor_config.within)
-            && now != self.last_response;
-        if active.cell == Cell::Alarm && free && self.active.insert((node, monitor_config.monitor))
-        {
-            let (monitor, probe) = (monitor_config.monitor, monitor_config.probe);
+        // A monitor takes up to `detection_time` to react, so a fault that was healed within that
+        // time still justifies the alarm.
+        let had_recent_fault = truth.held_within(node, record.at, detection_time);
+        let gave_wrong_response = self
+            .last_response
+            .is_some_and(|response| response.monitor == monitor && response.at == record.at);
+        let serves_clients = health.cell == Cell::Alarm;
+        if !is_up || had_recent_fault || gave_wrong_response || !serves_clients {
+            return;
+        }
+
+        if self.active.insert((node, monitor)) {
             let text = format!(
                 "{monitor} reports {node} as unhealthy ({probe}), but {node} has no fault and \
                  serves its clients"
             );
             out.push(KIND.raised(record, Subject::Pair(node, monitor), &[record.id], text));
         }
-    }
-
-    fn fork(&self) -> Box<dyn Oracle> {
-        Box::new(self.clone())
     }
 }
 

@@ -1,8 +1,8 @@
 //! False suspicion: a node suspects that a live node has crashed (failure detector accuracy,
 //! Chandra and Toueg 1996).
 //!
-//! A peer cannot distinguish a crashed node from a paused, partitioned or slow one; only the ground
-//! truth can. A paused node is alive, because it will resume where it stopped.
+//! A peer cannot distinguish a crashed node from a paused, partitioned or slow one; only the
+//! simulator can. A paused node is alive, because it will resume where it stopped.
 
 use imbl::OrdSet;
 
@@ -20,6 +20,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(FalseSuspicion::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no false suspicion",
@@ -39,88 +40,34 @@ struct FalseSuspicion {
     by_suspect: OrdSet<(Address, Address)>,
 }
 
-impl FalseSuspicion {
-    /// Records a suspicion. Returns whether it is new.
-    fn record_suspicion(&mut self, who: Address, target: Address) -> bool {
-        self.by_suspect.insert((target, who));
-        self.by_observer.insert((who, target)).is_none()
-    }
-
-    fn clear(&mut self, record: &Record, pair: (Address, Address), out: &mut Vec<Signal>) {
-        if self.by_observer.remove(&pair).is_some() {
-            self.by_suspect.remove(&(pair.1, pair.0));
-            out.push(KIND.cleared(record, Subject::Pair(pair.0, pair.1)));
-        }
-    }
-
-    fn clear_all(
-        &mut self,
-        record: &Record,
-        mut pairs: Vec<(Address, Address)>,
-        out: &mut Vec<Signal>,
-    ) {
-        pairs.sort_unstable();
-        for pair in pairs {
-            self.clear(record, pair, out);
-        }
-    }
-
-    /// Lists the suspicions about a node.
-    fn suspicions_of(&self, target: Address) -> Vec<(Address, Address)> {
-        let pairs = self.by_suspect.range((target, MIN_ADDRESS)..=(target, MAX_ADDRESS));
-        pairs.map(|(target, who)| (*who, *target)).collect()
-    }
-
-    /// Lists the suspicions held by a node.
-    fn suspicions_by(&self, who: Address) -> Vec<(Address, Address)> {
-        self.by_observer.range((who, MIN_ADDRESS)..=(who, MAX_ADDRESS)).copied().collect()
-    }
-}
-
-/// The lowest possible address. The range `(node, MIN_ADDRESS)..=(node, MAX_ADDRESS)` selects every
-/// pair that starts with `node`.
-const MIN_ADDRESS: Address = Address::Node(0);
-const MAX_ADDRESS: Address = Address::Client(u16::MAX);
-
-/// Returns whether `who`'s suspicion of `target` no longer matters, because `who` is now in an
-/// epoch whose leader is a different node.
-fn is_obsolete(truth: &GroundTruth, who: Address, target: Address) -> bool {
-    truth.member(who).is_some_and(|member| {
-        matches!(member.role, Role::Follower | Role::Leader)
-            && truth.epoch_leader(member.epoch).is_some_and(|led| led.by != target)
-    })
-}
-
 impl Oracle for FalseSuspicion {
     fn kind(&self) -> &'static Kind {
         &KIND
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(who) = record.who else { return };
-        match &record.what {
-            EventKind::Noted(ProtocolEvent::Suspects(target)) => {
-                // It is right to suspect a Byzantine node, although it is running.
-                let is_correct = *target != who && truth.knows(*target);
-                let alive = truth.member(*target).filter(|member| member.lives() && is_correct);
-                if let Some(member) = alive
-                    && self.record_suspicion(who, *target)
-                {
-                    let text =
-                        format!("{who} suspects {target}, which is {}", member.way_of_life());
-                    out.push(KIND.raised(record, Subject::Pair(who, *target), &[record.id], text));
-                }
+        let Some(node) = record.who else { return };
+        match record.what {
+            EventKind::Noted(ProtocolEvent::Suspects(suspect)) => {
+                self.check_suspicion(record, truth, node, suspect, out);
             }
-            EventKind::Noted(ProtocolEvent::Trusts(target)) => {
-                self.clear(record, (who, *target), out);
+            EventKind::Noted(ProtocolEvent::Trusts(suspect)) => {
+                self.clear(record, node, suspect, out);
             }
+            // After an election, a suspicion of the former leader no longer matters.
             EventKind::Noted(ProtocolEvent::Role { .. }) if !self.by_observer.is_empty() => {
-                let moot = self.by_observer.iter().filter(|(by, of)| is_obsolete(truth, *by, *of));
-                self.clear_all(record, moot.copied().collect(), out);
+                let obsolete = self
+                    .by_observer
+                    .iter()
+                    .copied()
+                    .filter(|&(observer, suspect)| is_obsolete(truth, observer, suspect))
+                    .collect();
+                self.clear_all(record, obsolete, out);
             }
+            // A crash or restart ends the node's own suspicions. If it was suspected, the suspicion
+            // is no longer false.
             EventKind::Life(ProcessState::Down) | EventKind::Booted => {
-                let both = [self.suspicions_by(who), self.suspicions_of(who)].concat();
-                self.clear_all(record, both, out);
+                self.clear_all(record, self.suspicions_involving(node), out);
             }
             _ => {}
         }
@@ -129,6 +76,80 @@ impl Oracle for FalseSuspicion {
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
+}
+
+impl FalseSuspicion {
+    /// Raises a finding if `observer` has begun to suspect a node that is alive.
+    fn check_suspicion(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        observer: Address,
+        suspect: Address,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(member) = truth.member(suspect) else { return };
+        // It is right to suspect a Byzantine node, although it is running.
+        let is_byzantine = !truth.was_never_byzantine(suspect);
+        if !member.lives() || is_byzantine || suspect == observer {
+            return;
+        }
+
+        self.by_suspect.insert((suspect, observer));
+        let is_new = self.by_observer.insert((observer, suspect)).is_none();
+        if is_new {
+            let process_state = member.way_of_life();
+            let text = format!("{observer} suspects {suspect}, which is {process_state}");
+            out.push(KIND.raised(record, Subject::Pair(observer, suspect), &[record.id], text));
+        }
+    }
+
+    fn clear(
+        &mut self,
+        record: &Record,
+        observer: Address,
+        suspect: Address,
+        out: &mut Vec<Signal>,
+    ) {
+        if self.by_observer.remove(&(observer, suspect)).is_some() {
+            self.by_suspect.remove(&(suspect, observer));
+            out.push(KIND.cleared(record, Subject::Pair(observer, suspect)));
+        }
+    }
+
+    fn clear_all(
+        &mut self,
+        record: &Record,
+        mut suspicions: Vec<(Address, Address)>,
+        out: &mut Vec<Signal>,
+    ) {
+        suspicions.sort_unstable();
+        for (observer, suspect) in suspicions {
+            self.clear(record, observer, suspect, out);
+        }
+    }
+
+    /// Lists the suspicions by or about `node`, as (observer, suspect) pairs.
+    fn suspicions_involving(&self, node: Address) -> Vec<(Address, Address)> {
+        let starting_with_node = (node, MIN_ADDRESS)..=(node, MAX_ADDRESS);
+        let by_node = self.by_observer.range(starting_with_node.clone()).copied();
+        let about_node =
+            self.by_suspect.range(starting_with_node).map(|&(_, observer)| (observer, node));
+        by_node.chain(about_node).collect()
+    }
+}
+
+// The bounds of a range that covers every observer or suspect.
+const MIN_ADDRESS: Address = Address::Node(0);
+const MAX_ADDRESS: Address = Address::Client(u16::MAX);
+
+/// Returns whether a suspicion no longer matters, because `observer` is now in an epoch whose
+/// leader is not `suspect`.
+fn is_obsolete(truth: &GroundTruth, observer: Address, suspect: Address) -> bool {
+    truth.member(observer).is_some_and(|member| {
+        matches!(member.role, Role::Follower | Role::Leader)
+            && truth.epoch_leader(member.epoch).is_some_and(|election| election.by != suspect)
+    })
 }
 
 #[cfg(test)]

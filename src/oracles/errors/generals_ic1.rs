@@ -1,5 +1,8 @@
 //! Condition IC1 of the Byzantine generals problem: all loyal lieutenants obey the same order.
 //!
+//! A commander sends a numbered order to its lieutenants, and each lieutenant decides which order
+//! it was given. In the trace, an order's number is the slot of a decision.
+//!
 //! Decisions of the commander and of traitors are ignored, and so is a lieutenant's decision on an
 //! order that began before it restarted.
 
@@ -23,6 +26,7 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(LieutenantAgreement::new(bounds)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "agreement (IC1)",
@@ -36,8 +40,8 @@ pub(crate) static PROPERTY: Property = Property {
 /// decide and what it decided.
 #[derive(Clone, Debug)]
 struct LieutenantAgreement {
-    first_decisions: OrdMap<u64, (Address, Slot, EventId)>,
-    reported_slots: BTreeSet<u64>,
+    first_decisions: OrdMap<u64, OrderDecision>,
+    reported_orders: BTreeSet<u64>,
     loyalty: Loyalty,
 }
 
@@ -45,28 +49,10 @@ impl LieutenantAgreement {
     fn new(bounds: &Bounds) -> LieutenantAgreement {
         LieutenantAgreement {
             first_decisions: OrdMap::new(),
-            reported_slots: BTreeSet::new(),
+            reported_orders: BTreeSet::new(),
             loyalty: Loyalty::new(bounds),
         }
     }
-}
-
-/// If `record` is a decision by a node with `role`, returns that node, the order's sequence number
-/// and the decided value.
-pub(crate) fn decision(
-    record: &Record,
-    truth: &GroundTruth,
-    role: Role,
-) -> Option<(Address, u64, Slot)> {
-    let EventKind::Noted(ProtocolEvent::Decided { slot, entry }) = record.what else { return None };
-    let who = record.who.filter(|who| truth.member(*who).is_some_and(|m| m.role == role))?;
-    Some((who, slot, entry))
-}
-
-/// Describes a general's order in words: the client request that it carries, or the default order
-/// to retreat.
-pub(super) fn describe_order(slot: Slot) -> String {
-    if slot.value == 0 { "the default (retreat)".to_owned() } else { describe_entry(slot) }
 }
 
 impl Oracle for LieutenantAgreement {
@@ -76,24 +62,68 @@ impl Oracle for LieutenantAgreement {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         self.loyalty.observe(record, truth);
-        let Some((who, slot, entry)) = decision(record, truth, Role::Participant) else { return };
-        if !self.loyalty.is_loyal(who, slot) {
+        let Some(decision) = OrderDecision::by_lieutenant(record, truth) else { return };
+        let number = decision.number;
+        if !self.loyalty.is_loyal(decision.general, number) {
             return;
         }
-        let (by, first, event) =
-            *self.first_decisions.entry(slot).or_insert((who, entry, record.id));
-        if !first.holds_same(&entry) && self.reported_slots.insert(slot) {
-            let [first, other] = describe_distinctly(first, entry, describe_order);
-            let text = format!(
-                "lieutenant {by} decided {first} for order {slot}, but {who} decided {other}"
-            );
-            out.push(KIND.raised(record, Subject::Slot(slot), &[event, record.id], text));
+
+        let first = *self.first_decisions.entry(number).or_insert(decision);
+        if first.order.holds_same(&decision.order) || self.reported_orders.contains(&number) {
+            return;
         }
+        self.reported_orders.insert(number);
+
+        let [first_order, order] = describe_distinctly(first.order, decision.order, describe_order);
+        let text = format!(
+            "lieutenant {} decided {first_order} for order {number}, but {} decided {order}",
+            first.general, decision.general
+        );
+        out.push(KIND.raised(record, Subject::Slot(number), &[first.event, record.id], text));
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
+}
+
+/// The order that the commander has issued, or that a lieutenant has decided to obey.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OrderDecision {
+    pub general: Address,
+    /// The order's sequence number.
+    pub number: u64,
+    pub order: Slot,
+    pub event: EventId,
+}
+
+impl OrderDecision {
+    /// Returns the commander's order, if `record` reports one.
+    pub fn by_commander(record: &Record, truth: &GroundTruth) -> Option<OrderDecision> {
+        OrderDecision::by_role(record, truth, Role::Coordinator)
+    }
+
+    /// Returns a lieutenant's decision, if `record` reports one.
+    pub fn by_lieutenant(record: &Record, truth: &GroundTruth) -> Option<OrderDecision> {
+        OrderDecision::by_role(record, truth, Role::Participant)
+    }
+
+    fn by_role(record: &Record, truth: &GroundTruth, role: Role) -> Option<OrderDecision> {
+        let EventKind::Noted(ProtocolEvent::Decided { slot, entry }) = record.what else {
+            return None;
+        };
+        let general = record.who?;
+        if truth.member(general)?.role != role {
+            return None;
+        }
+        Some(OrderDecision { general, number: slot, order: entry, event: record.id })
+    }
+}
+
+/// Describes a general's order in words: the client request that it carries, or the default order
+/// to retreat.
+pub(super) fn describe_order(order: Slot) -> String {
+    if order.value == 0 { "the default (retreat)".to_owned() } else { describe_entry(order) }
 }
 
 #[cfg(test)]

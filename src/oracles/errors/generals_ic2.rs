@@ -12,13 +12,13 @@ use std::collections::BTreeSet;
 
 use imbl::OrdMap;
 
-use super::generals_ic1::{decision, describe_order};
+use super::generals_ic1::{OrderDecision, describe_order};
 use super::generals_loyalty::Loyalty;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::describe_distinctly;
 use crate::oracles::oracle_set::new_traitors;
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::{Address, EventId, Record, Role, Slot};
+use crate::sim::{Address, Record};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -31,6 +31,7 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(ObeysCommander::new(bounds)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "validity (IC2)",
@@ -40,44 +41,14 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(200, "INVALID", "A loyal commander's order was not obeyed."),
 };
 
-/// The deciding node, the decided entry, and the event of the decision.
-type Decision = (Address, Slot, EventId);
-
-/// The IC2 oracle. It tracks the commander's orders and the first decision by a lieutenant on each.
+/// The IC2 oracle. It tracks the commander's orders and the first decision by a lieutenant on each,
+/// by order number.
 #[derive(Clone, Debug)]
 struct ObeysCommander {
-    commander_orders: OrdMap<u64, Decision>,
-    lieutenant_decisions: OrdMap<u64, Decision>,
-    reported_slots: BTreeSet<u64>,
+    commander_orders: OrdMap<u64, OrderDecision>,
+    lieutenant_decisions: OrdMap<u64, OrderDecision>,
+    reported_orders: BTreeSet<u64>,
     loyalty: Loyalty,
-}
-
-impl ObeysCommander {
-    fn new(bounds: &Bounds) -> ObeysCommander {
-        ObeysCommander {
-            commander_orders: OrdMap::new(),
-            lieutenant_decisions: OrdMap::new(),
-            reported_slots: BTreeSet::new(),
-            loyalty: Loyalty::new(bounds),
-        }
-    }
-
-    /// Compares a lieutenant's decision with the commander's order for `slot`.
-    fn check_decision(
-        &mut self,
-        record: &Record,
-        slot: u64,
-        (by, ordered, order_event): Decision,
-        (who, obeyed, done): Decision,
-    ) -> Option<Signal> {
-        if ordered.holds_same(&obeyed) || !self.reported_slots.insert(slot) {
-            return None;
-        }
-        let [ordered, obeyed] = describe_distinctly(ordered, obeyed, describe_order);
-        let text =
-            format!("commander {by} sent {ordered} as order {slot}, but {who} decided {obeyed}");
-        Some(KIND.raised(record, Subject::Slot(slot), &[order_event, done], text))
-    }
 }
 
 impl Oracle for ObeysCommander {
@@ -87,36 +58,72 @@ impl Oracle for ObeysCommander {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         self.loyalty.observe(record, truth);
-        let turned = new_traitors(record);
-        if !turned.is_empty() {
-            let ordered = std::mem::take(&mut self.commander_orders).into_iter();
-            self.commander_orders = ordered.filter(|(_, (by, ..))| !turned.contains(by)).collect();
-        }
-        if record.who.is_some_and(|who| self.loyalty.is_traitor(who)) {
+        self.discard_orders_of(new_traitors(record));
+        if record.who.is_some_and(|general| self.loyalty.is_traitor(general)) {
             return;
         }
-        if let Some((by, slot, entry)) = decision(record, truth, Role::Coordinator) {
-            let ordered = (by, entry, record.id);
-            self.commander_orders.insert(slot, ordered);
-            let obeyed = self.lieutenant_decisions.get(&slot).copied();
-            out.extend(
-                obeyed.and_then(|obeyed| self.check_decision(record, slot, ordered, obeyed)),
-            );
+
+        // Compare an order with a lieutenant's decision when the second of the two appears.
+        if let Some(issued) = OrderDecision::by_commander(record, truth) {
+            self.commander_orders.insert(issued.number, issued);
+            if let Some(&obeyed) = self.lieutenant_decisions.get(&issued.number) {
+                self.compare(record, issued, obeyed, out);
+            }
         }
-        if let Some((who, slot, entry)) = decision(record, truth, Role::Participant)
-            && self.loyalty.is_loyal(who, slot)
+        if let Some(obeyed) = OrderDecision::by_lieutenant(record, truth)
+            && self.loyalty.is_loyal(obeyed.general, obeyed.number)
         {
-            let obeyed = (who, entry, record.id);
-            self.lieutenant_decisions.entry(slot).or_insert(obeyed);
-            let ordered = self.commander_orders.get(&slot).copied();
-            out.extend(
-                ordered.and_then(|ordered| self.check_decision(record, slot, ordered, obeyed)),
-            );
+            self.lieutenant_decisions.entry(obeyed.number).or_insert(obeyed);
+            if let Some(&issued) = self.commander_orders.get(&obeyed.number) {
+                self.compare(record, issued, obeyed, out);
+            }
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl ObeysCommander {
+    fn new(bounds: &Bounds) -> ObeysCommander {
+        ObeysCommander {
+            commander_orders: OrdMap::new(),
+            lieutenant_decisions: OrdMap::new(),
+            reported_orders: BTreeSet::new(),
+            loyalty: Loyalty::new(bounds),
+        }
+    }
+
+    fn discard_orders_of(&mut self, traitors: &[Address]) {
+        if traitors.is_empty() {
+            return;
+        }
+        let orders = std::mem::take(&mut self.commander_orders);
+        self.commander_orders =
+            orders.into_iter().filter(|(_, issued)| !traitors.contains(&issued.general)).collect();
+    }
+
+    /// Raises a finding if the order that a lieutenant obeyed is not the one that was issued.
+    fn compare(
+        &mut self,
+        record: &Record,
+        issued: OrderDecision,
+        obeyed: OrderDecision,
+        out: &mut Vec<Signal>,
+    ) {
+        let number = issued.number;
+        if issued.order.holds_same(&obeyed.order) || self.reported_orders.contains(&number) {
+            return;
+        }
+        self.reported_orders.insert(number);
+
+        let [sent, decided] = describe_distinctly(issued.order, obeyed.order, describe_order);
+        let text = format!(
+            "commander {} sent {sent} as order {number}, but {} decided {decided}",
+            issued.general, obeyed.general
+        );
+        out.push(KIND.raised(record, Subject::Slot(number), &[issued.event, obeyed.event], text));
     }
 }
 

@@ -1,8 +1,9 @@
-//! Which lieutenants the conditions IC1 and IC2 apply to.
+//! Tracks which lieutenants are loyal. The conditions IC1 and IC2 of the Byzantine generals problem
+//! apply only to those.
 //!
 //! The paper counts every general that deviates from the algorithm as a traitor, even if it only
-//! crashed (Lamport, Shostak and Pease 1982, §6). A restarted lieutenant follows the algorithm again,
-//! so it counts as loyal for the orders that began after its restart.
+//! crashed (Lamport, Shostak and Pease 1982, §6). A restarted lieutenant follows the algorithm
+//! again, so it counts as loyal for the orders that began after its restart.
 //!
 //! The paper also assumes that all generals run one algorithm, so neither condition applies to the
 //! orders that are in progress when signatures are switched on or off.
@@ -11,11 +12,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::OrdMap;
 
-use super::generals_ic1::decision;
+use super::generals_ic1::OrderDecision;
 use crate::oracles::oracle_set::new_traitors;
 use crate::oracles::{Bounds, GroundTruth};
-use crate::sim::{Address, EventKind, Instant, Record, Role, Span};
+use crate::sim::{Address, EventKind, Instant, Record, Span};
 
+/// The traitors, and the times at which orders began and were interrupted.
 #[derive(Clone, Debug)]
 pub(super) struct Loyalty {
     /// The nodes that have ever been traitors.
@@ -23,8 +25,8 @@ pub(super) struct Loyalty {
     last_restarts: BTreeMap<Address, Instant>,
     /// When signatures were last switched on or off.
     last_switch: Option<Instant>,
-    /// For each order, the earliest time at which it may have been issued.
-    issued: OrdMap<u64, Instant>,
+    /// For each order number, the earliest time at which it may have been issued.
+    issue_times: OrdMap<u64, Instant>,
     /// The longest time that an order is assumed to take.
     order_duration: Span,
 }
@@ -35,37 +37,43 @@ impl Loyalty {
             traitors: BTreeSet::new(),
             last_restarts: BTreeMap::new(),
             last_switch: None,
-            issued: OrdMap::new(),
+            issue_times: OrdMap::new(),
             order_duration: bounds.progress_within,
         }
     }
 
+    /// Records new traitors, restarts, switches of signatures and the start of each order.
     pub fn observe(&mut self, record: &Record, truth: &GroundTruth) {
         self.traitors.extend(new_traitors(record));
-        if let Some(who) = truth.just_restarted() {
-            self.last_restarts.insert(who, record.at);
+        if let Some(node) = truth.just_restarted() {
+            self.last_restarts.insert(node, record.at);
         }
         if matches!(record.what, EventKind::Switched { switch: "signatures", .. }) {
             self.last_switch = Some(record.at);
         }
-        if let Some((_, slot, _)) = decision(record, truth, Role::Coordinator) {
-            self.issued.insert(slot, record.at);
-        } else if let Some((_, slot, _)) = decision(record, truth, Role::Participant)
-            && !self.issued.contains_key(&slot)
+
+        if let Some(order) = OrderDecision::by_commander(record, truth) {
+            self.issue_times.insert(order.number, record.at);
+        } else if let Some(decision) = OrderDecision::by_lieutenant(record, truth)
+            && !self.issue_times.contains_key(&decision.number)
         {
-            // Oracles do not receive the reports of a Byzantine commander.
-            self.issued.insert(slot, Instant(record.at.0.saturating_sub(self.order_duration.0)));
+            // A lieutenant decided on an order that was never reported, as happens if the commander
+            // is Byzantine. Assume that the order took the longest possible time.
+            let earliest = Instant(record.at.0.saturating_sub(self.order_duration.0));
+            self.issue_times.insert(decision.number, earliest);
         }
     }
 
-    pub fn is_traitor(&self, who: Address) -> bool {
-        self.traitors.contains(&who)
+    pub fn is_traitor(&self, general: Address) -> bool {
+        self.traitors.contains(&general)
     }
 
-    /// Returns whether lieutenant `who` is loyal, and has neither restarted nor changed its
-    /// algorithm since order `slot` began.
-    pub fn is_loyal(&self, who: Address, slot: u64) -> bool {
-        let interrupted = self.last_restarts.get(&who).max(self.last_switch.as_ref());
-        !self.is_traitor(who) && interrupted <= self.issued.get(&slot)
+    /// Returns whether `lieutenant` is no traitor, and has neither restarted nor changed its
+    /// algorithm since the order with this number began.
+    pub fn is_loyal(&self, lieutenant: Address, order_number: u64) -> bool {
+        // `None` compares as earlier than any time.
+        let last_interruption = self.last_restarts.get(&lieutenant).max(self.last_switch.as_ref());
+        let was_interrupted = last_interruption > self.issue_times.get(&order_number);
+        !self.is_traitor(lieutenant) && !was_interrupted
     }
 }

@@ -2,12 +2,15 @@
 //!
 //! An ordinary crash also passes through this state until it is detected. The oracle therefore
 //! reports only a failed or slow attempt that ends after the monitor would have detected a crash.
+//!
+//! An *attempt* is one try of a client's request at one node. `Cell` is the combination of the
+//! clients' and one monitor's view of a node, and `Cell::Gray` is the combination above.
 
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_rounded;
-use crate::oracles::state::observed_health::Cell;
+use crate::oracles::state::observed_health::{Cell, MonitorConfig};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, ClientReport, EventKind, Record};
 
@@ -22,6 +25,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(GrayFailure::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no gray failure",
@@ -43,40 +47,59 @@ impl Oracle for GrayFailure {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let views = truth.observed_health();
-        for change in views.changes().iter().filter(|change| change.was == Cell::Gray) {
+        let observed_health = truth.observed_health();
+        // Clear the findings of the nodes on which clients and monitor no longer disagree this way.
+        for change in observed_health.changes().iter().filter(|change| change.was == Cell::Gray) {
             if self.active.remove(&(change.node, change.monitor)) {
                 out.push(KIND.cleared(record, Subject::Pair(change.node, change.monitor)));
             }
         }
-        let EventKind::Client(ClientReport::Saw(sample)) = &record.what else { return };
-        if !views.is_bad(sample) {
-            return;
-        }
-        let node = sample.node;
-        for (monitor_config, active) in
-            views.of(node).filter(|(_, active)| active.cell == Cell::Gray)
+
+        if let EventKind::Client(ClientReport::Saw(attempt)) = &record.what
+            && observed_health.is_bad(attempt)
         {
-            let lasts = record.at.since(active.since);
-            if lasts < monitor_config.within || !self.active.insert((node, monitor_config.monitor))
-            {
-                continue;
-            }
-            let users = views.users(node);
-            let (monitor, probe, lasts) =
-                (monitor_config.monitor, monitor_config.probe, format_rounded(lasts));
-            let text = format!(
-                "{} of {} requests to {node} failed or were slow, but {monitor} ({probe}) has \
-                 reported it as healthy for {lasts}",
-                users.bad, users.all
-            );
-            let evidence = [active.began, record.id];
-            out.push(KIND.raised(record, Subject::Pair(node, monitor), &evidence, text));
+            self.check_node(record, truth, attempt.node, out);
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl GrayFailure {
+    /// Handles a failed or slow attempt at `node`. Raises a finding for each monitor that has
+    /// disagreed with the clients for as long as it takes to detect a crash.
+    fn check_node(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        node: Address,
+        out: &mut Vec<Signal>,
+    ) {
+        let observed_health = truth.observed_health();
+        for (config, health) in observed_health.of(node) {
+            if health.cell != Cell::Gray {
+                continue;
+            }
+            let MonitorConfig { monitor, probe, within: detection_time } = *config;
+            let gray_for = record.at.since(health.since);
+            if gray_for < detection_time || self.active.contains(&(node, monitor)) {
+                continue;
+            }
+            self.active.insert((node, monitor));
+
+            let attempts = observed_health.users(node);
+            let text = format!(
+                "{} of {} requests to {node} failed or were slow, but {monitor} ({probe}) has \
+                 reported it as healthy for {}",
+                attempts.bad,
+                attempts.all,
+                format_rounded(gray_for)
+            );
+            let evidence = [health.began, record.id];
+            out.push(KIND.raised(record, Subject::Pair(node, monitor), &evidence, text));
+        }
     }
 }
 

@@ -5,7 +5,7 @@
 //! covers these cases.
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::progress::message_backlog::VIOLATIONS;
+use crate::oracles::progress::message_backlog;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::event_and_timer_text::note_text;
 use crate::sim::protocol::trace_events::LOCKED_OUT;
@@ -21,6 +21,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(Impaired::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no impaired service",
@@ -30,10 +31,23 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::ongoing(120, "IMPAIRED", "It is running but not doing its job."),
 };
 
-/// Tracks the impaired service instances, each with the reason that it reported.
+/// An impairment that a service instance has reported.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Impairment {
+    node: Address,
+    reason: &'static str,
+}
+
+/// Tracks the current impairments. A node has one finding for as long as it has any.
 #[derive(Clone, Debug, Default)]
 struct Impaired {
-    impairments: Vec<(Address, &'static str)>,
+    impairments: Vec<Impairment>,
+}
+
+impl Impaired {
+    fn is_impaired(&self, node: Address) -> bool {
+        self.impairments.iter().any(|impairment| impairment.node == node)
+    }
 }
 
 impl Oracle for Impaired {
@@ -41,35 +55,38 @@ impl Oracle for Impaired {
         &KIND
     }
 
-    fn observe(&mut self, record: &Record, _truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(who) = record.who else { return };
-        let subject = Subject::Node(who);
-        let before = self.impairments.iter().any(|(known, _)| *known == who);
+    fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
+        let Some(node) = record.who else { return };
+        let was_impaired = self.is_impaired(node);
         match record.what {
-            EventKind::Noted(ProtocolEvent::Impaired { by })
-                if by != LOCKED_OUT && !VIOLATIONS.contains(&by) =>
-            {
-                self.impairments.push((who, by));
-                if !before {
-                    let text = format!("{who}: {}", note_text(by));
-                    out.push(KIND.raised(record, subject, &[record.id], text));
+            EventKind::Noted(ProtocolEvent::Impaired { by: reason }) if !has_own_oracle(reason) => {
+                self.impairments.push(Impairment { node, reason });
+                if !was_impaired {
+                    let text = format!("{node}: {}", note_text(reason));
+                    out.push(KIND.raised(record, Subject::Node(node), &[record.id], text));
                 }
-                return;
             }
-            EventKind::Noted(ProtocolEvent::Mended { by }) => {
-                self.impairments.retain(|known| *known != (who, by));
+            // An impairment ends when the instance reports its recovery, or crashes.
+            EventKind::Noted(ProtocolEvent::Mended { by: reason }) => {
+                self.impairments.retain(|impairment| *impairment != Impairment { node, reason });
             }
             EventKind::Life(ProcessState::Down) => {
-                self.impairments.retain(|(known, _)| *known != who);
+                self.impairments.retain(|impairment| impairment.node != node);
             }
             _ => return,
         }
-        if before && self.impairments.iter().all(|(known, _)| *known != who) {
-            out.push(KIND.cleared(record, subject));
+
+        if was_impaired && !self.is_impaired(node) {
+            out.push(KIND.cleared(record, Subject::Node(node)));
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
+}
+
+/// Returns whether another oracle reports the impairments with this reason.
+fn has_own_oracle(reason: &'static str) -> bool {
+    reason == LOCKED_OUT || message_backlog::VIOLATIONS.contains(&reason)
 }

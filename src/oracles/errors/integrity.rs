@@ -29,6 +29,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(Integrity::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "integrity",
@@ -51,50 +52,6 @@ struct Integrity {
     has_byzantine_fault: bool,
 }
 
-impl Integrity {
-    fn record_request(&mut self, op: Op) {
-        match op {
-            Op::Write { key, value: DELETED } => drop(self.deleted.insert(key)),
-            Op::Write { key, value } => drop(self.written.insert(value, key)),
-            Op::Read { .. } => {}
-        }
-    }
-
-    fn was_written(&self, key: u64, value: u64) -> bool {
-        match value {
-            DELETED => self.deleted.contains(&key),
-            _ => self.written.get(&value) == Some(&key),
-        }
-    }
-
-    fn check_stored_version(
-        &mut self,
-        record: &Record,
-        held: &StoredVersion,
-        out: &mut Vec<Signal>,
-    ) {
-        let StoredVersion { key, value, .. } = *held;
-        let Some(who) = record.who else { return };
-        if self.was_written(key, value) || !self.reported_keys.insert(key) {
-            return;
-        }
-        let text = match value {
-            DELETED => format!("{who} marks k{key} as deleted, but no client deleted it"),
-            _ => format!("{who} has k{key} = {}, which no client wrote", format_value(value)),
-        };
-        out.push(KIND.raised(record, Subject::Key(key), &[record.id], text));
-    }
-
-    fn check_read(&mut self, record: &Record, key: u64, value: u64, out: &mut Vec<Signal>) {
-        let Some(who) = record.who else { return };
-        if !self.was_written(key, value) && self.reported_keys.insert(key) {
-            let text =
-                format!("{who} reads k{key} = {}, which no client wrote", format_value(value));
-            out.push(KIND.raised(record, Subject::Key(key), &[record.id], text));
-        }
-    }
-}
-
 impl Oracle for Integrity {
     fn kind(&self) -> &'static Kind {
         &KIND
@@ -108,14 +65,18 @@ impl Oracle for Integrity {
                 outcome: Outcome::Read(Some(value)),
                 ..
             }) if !self.has_byzantine_fault => self.check_read(record, op.key(), *value, out),
+            // A fault takes effect. `Lie` makes a node Byzantine.
             EventKind::Pulled { lever: primitive, .. } => {
                 self.has_byzantine_fault |= matches!(**primitive, FaultPrimitive::Lie { .. });
             }
-            EventKind::Noted(ProtocolEvent::Holds(held)) => {
-                self.check_stored_version(record, held, out);
+            // A node reports one version when it stores it, and all of them after a restart.
+            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+                self.check_stored_version(record, stored, out);
             }
-            EventKind::Noted(ProtocolEvent::Found(copies)) => {
-                copies.iter().for_each(|held| self.check_stored_version(record, held, out));
+            EventKind::Noted(ProtocolEvent::Found(recovered)) => {
+                for stored in recovered.iter() {
+                    self.check_stored_version(record, stored, out);
+                }
             }
             _ => {}
         }
@@ -123,6 +84,56 @@ impl Oracle for Integrity {
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl Integrity {
+    fn record_request(&mut self, op: Op) {
+        let Op::Write { key, value } = op else { return };
+        if value == DELETED {
+            self.deleted.insert(key);
+        } else {
+            self.written.insert(value, key);
+        }
+    }
+
+    fn check_read(&mut self, record: &Record, key: u64, value: u64, out: &mut Vec<Signal>) {
+        let Some(client) = record.who else { return };
+        if self.was_written(key, value) || self.reported_keys.contains(&key) {
+            return;
+        }
+        self.reported_keys.insert(key);
+
+        let text =
+            format!("{client} reads k{key} = {}, which no client wrote", format_value(value));
+        out.push(KIND.raised(record, Subject::Key(key), &[record.id], text));
+    }
+
+    fn check_stored_version(
+        &mut self,
+        record: &Record,
+        stored: &StoredVersion,
+        out: &mut Vec<Signal>,
+    ) {
+        let StoredVersion { key, value, .. } = *stored;
+        let Some(node) = record.who else { return };
+        if self.was_written(key, value) || self.reported_keys.contains(&key) {
+            return;
+        }
+        self.reported_keys.insert(key);
+
+        let text = match value {
+            DELETED => format!("{node} marks k{key} as deleted, but no client deleted it"),
+            _ => format!("{node} has k{key} = {}, which no client wrote", format_value(value)),
+        };
+        out.push(KIND.raised(record, Subject::Key(key), &[record.id], text));
+    }
+
+    fn was_written(&self, key: u64, value: u64) -> bool {
+        match value {
+            DELETED => self.deleted.contains(&key),
+            _ => self.written.get(&value) == Some(&key),
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 
 use crate::oracles::display_names::Property;
 use crate::oracles::finding::{describe_entry, format_exact};
+use crate::oracles::state::ground_truth::Member;
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, EventKind, Instant, Record, Span};
@@ -33,101 +34,26 @@ pub(crate) static PROPERTY: Property = Property {
     headline: None,
 };
 
+/// The highest log index that had been acknowledged at a given time.
+#[derive(Clone, Copy, Debug)]
+struct Ack {
+    at: Instant,
+    index: u64,
+}
+
 /// Tracks recent acknowledgements and the lagging replicas.
 #[derive(Clone, Debug)]
 struct LaggingReplica {
     lag_bound: Span,
     /// Acknowledgements that are still within the lag bound, so that replicas need not have them
-    /// yet, as (time, highest acknowledged log index).
-    recent_acks: VecDeque<(Instant, u64)>,
-    newest: u64,
+    /// yet.
+    recent_acks: VecDeque<Ack>,
+    highest_acked_index: u64,
+    /// The log index that every replica must have by now: the highest one acknowledged more than
+    /// the lag bound ago.
     required_index: u64,
     /// The log index that each lagging replica must reach to count as caught up.
     lagging: SmallMap<Address, u64>,
-}
-
-impl LaggingReplica {
-    fn new(bounds: &Bounds) -> LaggingReplica {
-        LaggingReplica {
-            lag_bound: bounds.lag,
-            recent_acks: VecDeque::new(),
-            newest: 0,
-            required_index: 0,
-            lagging: SmallMap::new(),
-        }
-    }
-
-    /// Updates `required_index`, the log index that every replica must have by now: the highest one
-    /// acknowledged more than the lag bound ago. Returns whether it increased.
-    fn advance_required_index(&mut self, record: &Record, truth: &GroundTruth) -> bool {
-        let acknowledged = truth.logs().acknowledged();
-        if acknowledged > self.newest {
-            self.newest = acknowledged;
-            self.recent_acks.push_back((record.at, acknowledged));
-        }
-        let before = self.required_index;
-        while let Some(&(at, slot)) = self.recent_acks.front()
-            && record.at.since(at) > self.lag_bound
-        {
-            self.required_index = slot;
-            self.recent_acks.pop_front();
-        }
-        self.required_index > before
-    }
-
-    fn check_replica(
-        &mut self,
-        record: &Record,
-        truth: &GroundTruth,
-        (who, up_to): (Address, u64),
-        out: &mut Vec<Signal>,
-    ) {
-        let Some(member) = truth.member(who) else { return };
-        let held = member.log.matching_prefix_len();
-        let is_asked = member.lives() && !member.only_listens() && truth.knows(who);
-        if held >= up_to || !is_asked || self.lagging.contains_key(&who) {
-            return;
-        }
-        let log_tracker = truth.logs();
-        let missing = log_tracker.acknowledged_in(held, up_to).next();
-        let named = missing.or_else(|| log_tracker.get(up_to).map(|decision| (up_to, decision)));
-        let Some((slot, decision)) = named else { return };
-        let what = describe_entry(decision.entry);
-        let ack_event = decision.acknowledged.unwrap_or(decision.event);
-        let reborn = truth.just_restarted() == Some(who);
-        let text = match (reborn, member.held_before >= slot, truth.last_truncation()) {
-            (true, true, _) => {
-                format!("{who} restarted without log entry {slot} ({what}), which it had stored")
-            }
-            (true, false, _) => {
-                format!("{who} restarted without log entry {slot} ({what}), which was acknowledged")
-            }
-            (_, _, Some(cut)) if cut.slot <= slot && record.who == Some(who) => {
-                format!("{who} deleted log entry {slot} ({what}), which was acknowledged")
-            }
-            _ => {
-                let lag = format_exact(self.lag_bound);
-                format!("{who} lacks log entry {slot} ({what}), acknowledged more than {lag} ago")
-            }
-        };
-        let evidence = if reborn { vec![ack_event, record.id] } else { vec![ack_event] };
-        out.push(KIND.raised(record, Subject::Node(who), &evidence, text));
-        self.lagging.insert(who, up_to);
-    }
-
-    fn clear_if_caught_up(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(who) = record.who else { return };
-        let Some(target) = self.lagging.get(&who) else { return };
-        let right = truth.member(who).is_none_or(|member| {
-            !member.lives()
-                || member.only_listens()
-                || member.log.matching_prefix_len() >= self.required_index.max(*target)
-        });
-        if right {
-            self.lagging.remove(&who);
-            out.push(KIND.cleared(record, Subject::Node(who)));
-        }
-    }
 }
 
 impl Oracle for LaggingReplica {
@@ -136,27 +62,128 @@ impl Oracle for LaggingReplica {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        // A replica's own protocol events and crashes are what can end its lag.
         if !self.lagging.is_empty()
             && matches!(record.what, EventKind::Noted(_) | EventKind::Life(_))
         {
             self.clear_if_caught_up(record, truth, out);
         }
-        if self.advance_required_index(record, truth) {
-            for (who, _) in truth.members() {
-                self.check_replica(record, truth, (who, self.required_index), out);
+
+        // When an acknowledgement becomes older than the lag bound, every replica must have it.
+        let previous_index = self.required_index;
+        self.advance_required_index(record.at, truth.logs().acknowledged());
+        if self.required_index > previous_index {
+            for (node, _) in truth.members() {
+                self.check_replica(record, truth, node, self.required_index, out);
             }
         }
-        if let Some(who) = truth.just_restarted() {
-            self.check_replica(record, truth, (who, truth.logs().acknowledged()), out);
+
+        // A restarted replica gets no grace period: it must have every acknowledged write.
+        if let Some(node) = truth.just_restarted() {
+            self.check_replica(record, truth, node, truth.logs().acknowledged(), out);
         }
-        if let (Some(_), Some(who)) = (truth.last_truncation(), record.who) {
-            self.check_replica(record, truth, (who, self.required_index), out);
+        // A replica that has just truncated its log may have removed a required entry.
+        if truth.last_truncation().is_some()
+            && let Some(node) = record.who
+        {
+            self.check_replica(record, truth, node, self.required_index, out);
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
+}
+
+impl LaggingReplica {
+    fn new(bounds: &Bounds) -> LaggingReplica {
+        LaggingReplica {
+            lag_bound: bounds.lag,
+            recent_acks: VecDeque::new(),
+            highest_acked_index: 0,
+            required_index: 0,
+            lagging: SmallMap::new(),
+        }
+    }
+
+    fn clear_if_caught_up(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        let Some(node) = record.who else { return };
+        let Some(&target_index) = self.lagging.get(&node) else { return };
+        let needed_index = self.required_index.max(target_index);
+        if !truth.member(node).is_some_and(|member| is_behind(member, needed_index)) {
+            self.lagging.remove(&node);
+            out.push(KIND.cleared(record, Subject::Node(node)));
+        }
+    }
+
+    /// Records a new acknowledgement, if any, and requires those that are older than the lag bound.
+    fn advance_required_index(&mut self, now: Instant, acked_index: u64) {
+        if acked_index > self.highest_acked_index {
+            self.highest_acked_index = acked_index;
+            self.recent_acks.push_back(Ack { at: now, index: acked_index });
+        }
+        while let Some(oldest) = self.recent_acks.front()
+            && now.since(oldest.at) > self.lag_bound
+        {
+            self.required_index = oldest.index;
+            self.recent_acks.pop_front();
+        }
+    }
+
+    /// Raises a finding if `node` lacks a committed entry up to `needed_index`.
+    fn check_replica(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        node: Address,
+        needed_index: u64,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(member) = truth.member(node) else { return };
+        if !is_behind(member, needed_index) || self.lagging.contains_key(&node) {
+            return;
+        }
+        // The log of a node that has been Byzantine is not known.
+        if !truth.was_never_byzantine(node) {
+            return;
+        }
+
+        // Cite the first acknowledged write that the node lacks, or else the last needed entry.
+        let committed = truth.logs();
+        let missing = committed
+            .acknowledged_in(member.log.matching_prefix_len(), needed_index)
+            .next()
+            .or_else(|| committed.get(needed_index).map(|decision| (needed_index, decision)));
+        let Some((index, decision)) = missing else { return };
+        let entry = format!("log entry {index} ({})", describe_entry(decision.entry));
+
+        let has_restarted = truth.just_restarted() == Some(node);
+        let was_stored_before_restart = member.held_before >= index;
+        let was_truncated = record.who == Some(node)
+            && truth.last_truncation().is_some_and(|truncation| truncation.slot <= index);
+        let text = if has_restarted && was_stored_before_restart {
+            format!("{node} restarted without {entry}, which it had stored")
+        } else if has_restarted {
+            format!("{node} restarted without {entry}, which was acknowledged")
+        } else if was_truncated {
+            format!("{node} deleted {entry}, which was acknowledged")
+        } else {
+            let lag_bound = format_exact(self.lag_bound);
+            format!("{node} lacks {entry}, acknowledged more than {lag_bound} ago")
+        };
+
+        let ack_event = decision.acknowledged.unwrap_or(decision.event);
+        let evidence = if has_restarted { vec![ack_event, record.id] } else { vec![ack_event] };
+        out.push(KIND.raised(record, Subject::Node(node), &evidence, text));
+        self.lagging.insert(node, needed_index);
+    }
+}
+
+/// Returns whether a replica lacks a committed entry up to `index`. Crashed replicas and non-voting
+/// learners are exempt.
+fn is_behind(member: &Member, index: u64) -> bool {
+    let is_learner = member.only_listens();
+    member.lives() && !is_learner && member.log.matching_prefix_len() < index
 }
 
 #[cfg(test)]

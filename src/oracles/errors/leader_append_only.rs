@@ -18,6 +18,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(LeaderAppendOnly::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "leader append-only",
@@ -40,16 +41,23 @@ impl Oracle for LeaderAppendOnly {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let (Some(cut), Some(who)) = (truth.last_truncation(), record.who) else { return };
-        let Some(member) = truth.member(who) else { return };
-        if member.role == Role::Leader && self.reported_nodes.insert(who) {
-            let (slot, epoch, what) = (cut.slot, member.epoch, describe_entry(cut.entry.slot));
-            let text = format!(
-                "{who}, the leader of term {epoch}, removed entry {slot} ({what}) from its log"
-            );
-            let evidence = [member.took_role, cut.entry.event, record.id];
-            out.push(KIND.raised(record, Subject::Node(who), &evidence, text));
+        // Continue only if this record removed entries from a node's log.
+        let Some(truncation) = truth.last_truncation() else { return };
+        let Some(node) = record.who else { return };
+        let Some(member) = truth.member(node) else { return };
+        if member.role != Role::Leader || self.reported_nodes.contains(&node) {
+            return;
         }
+        self.reported_nodes.insert(node);
+
+        let term = member.epoch;
+        let index = truncation.slot;
+        let entry = describe_entry(truncation.entry.slot);
+        let text = format!(
+            "{node}, the leader of term {term}, removed entry {index} ({entry}) from its log"
+        );
+        let evidence = [member.took_role, truncation.entry.event, record.id];
+        out.push(KIND.raised(record, Subject::Node(node), &evidence, text));
     }
 
     fn fork(&self) -> Box<dyn Oracle> {

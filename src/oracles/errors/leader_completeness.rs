@@ -22,6 +22,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(LeaderCompleteness::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "leader completeness",
@@ -39,60 +40,29 @@ struct LeaderCompleteness {
     reported_terms: BTreeSet<u64>,
 }
 
-impl LeaderCompleteness {
-    /// Checks that a leader has all committed entries up to slot `up_to`.
-    fn check_leader(
-        &mut self,
-        record: &Record,
-        truth: &GroundTruth,
-        (who, up_to): (Address, u64),
-        out: &mut Vec<Signal>,
-    ) {
-        let Some(member) = truth.member(who) else { return };
-        let slot = member.log.matching_prefix_len() + 1;
-        let Some(decision) = truth.logs().get(slot).filter(|_| slot <= up_to) else { return };
-        if self.reported_terms.insert(member.epoch) {
-            let (epoch, earlier) = (member.epoch, decision.epoch);
-            let what = describe_entry(decision.entry);
-            let text = format!(
-                "{who} is the leader of term {epoch}, but lacks log entry {slot} ({what}), \
-                 committed in term {earlier}"
-            );
-            let evidence = [decision.event, member.took_role];
-            out.push(KIND.raised(record, Subject::Epoch(epoch), &evidence, text));
-        }
-    }
-}
-
 impl Oracle for LeaderCompleteness {
     fn kind(&self) -> &'static Kind {
         &KIND
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch }), Some(who)) => {
+        let Some(node) = record.who else { return };
+        match record.what {
+            EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch: term }) => {
                 // A leader must have all entries committed in earlier terms. The term's first
                 // leader must also have those committed in this term, because it may be taking
                 // office a second time, for example after a restart.
-                let again = *self.first_leaders.entry(*epoch).or_insert(who) == who;
-                let term = if again { *epoch } else { epoch.saturating_sub(1) };
-                self.check_leader(record, truth, (who, truth.logs().decided_up_to(term)), out);
+                let first_leader = *self.first_leaders.entry(term).or_insert(node);
+                let commit_term = if first_leader == node { term } else { term.saturating_sub(1) };
+                self.check_leader(record, truth, node, commit_term, out);
             }
             // A leader of an earlier term may commit an entry after its successor was elected, so
             // check the later leaders again on every new commit.
-            (EventKind::Noted(ProtocolEvent::Decided { .. }), Some(by))
-                if truth.first_decided().is_some() =>
-            {
-                let epoch = truth.member(by).map_or(0, |member| member.epoch);
-                for &who in truth.current_leaders() {
-                    if truth.member(who).is_some_and(|leader| leader.epoch > epoch) {
-                        self.check_leader(
-                            record,
-                            truth,
-                            (who, truth.logs().decided_up_to(epoch)),
-                            out,
-                        );
+            EventKind::Noted(ProtocolEvent::Decided { .. }) if truth.first_decided().is_some() => {
+                let commit_term = truth.member(node).map_or(0, |member| member.epoch);
+                for &leader in truth.current_leaders() {
+                    if truth.member(leader).is_some_and(|member| member.epoch > commit_term) {
+                        self.check_leader(record, truth, leader, commit_term, out);
                     }
                 }
             }
@@ -102,6 +72,39 @@ impl Oracle for LeaderCompleteness {
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl LeaderCompleteness {
+    /// Checks that `leader` has all entries that were committed in `commit_term` or earlier.
+    fn check_leader(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        leader: Address,
+        commit_term: u64,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(member) = truth.member(leader) else { return };
+        // Find the first index at which the leader's log departs from the committed log. The leader
+        // may lack that entry if it was committed after `commit_term`, or not at all.
+        let missing_index = member.log.matching_prefix_len() + 1;
+        if missing_index > truth.logs().decided_up_to(commit_term) {
+            return;
+        }
+        let Some(commit) = truth.logs().get(missing_index) else { return };
+
+        let term = member.epoch;
+        if self.reported_terms.insert(term) {
+            let text = format!(
+                "{leader} is the leader of term {term}, but lacks log entry {missing_index} ({}), \
+                 committed in term {}",
+                describe_entry(commit.entry),
+                commit.epoch
+            );
+            let evidence = [commit.event, member.took_role];
+            out.push(KIND.raised(record, Subject::Epoch(term), &evidence, text));
+        }
     }
 }
 

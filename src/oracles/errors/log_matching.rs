@@ -1,8 +1,8 @@
 //! Log matching: if two logs contain an entry with the same index and term, then the logs are
 //! identical in all entries up through that index (Raft Fig. 3, §5.3).
 //!
-//! A chain hash summarizes all entries up through an index. The oracle stores one hash per slot and
-//! term, and compares the logs themselves only if it sees a different one.
+//! A chain hash summarizes all entries up through an index. The oracle stores one hash per index
+//! and term, and compares the logs themselves only if it sees a different one.
 
 use std::collections::BTreeSet;
 
@@ -21,12 +21,12 @@ pub static KIND: Kind = Kind {
     property: "log matching",
     grade: Severity::Breach,
     says: "If two logs have an entry with the same index and term, they are identical up to that \
-           entry (Raft Fig. 3, \
-           §5.3).",
+           entry (Raft Fig. 3, §5.3).",
     hears: Subscriptions::LOGS,
     make: |_, _| Box::new(LogMatching::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "log matching",
@@ -36,80 +36,28 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(140, "DIVERGED", "Log matching is violated."),
 };
 
-/// The log matching oracle. For each (index, term), it stores a hash of the log up to that entry.
-/// `first_hash_by_index` holds the hash for the first term seen at each index, which is usually the
-/// only one. `other_term_hashes` holds the hashes for any other terms.
-#[derive(Clone, Debug, Default)]
-struct LogMatching {
-    first_hash_by_index: ChunkedList<(u64, u64)>,
-    other_term_hashes: OrdMap<(u64, u64), u64>,
-    reported_pairs: BTreeSet<(Address, Address)>,
+/// The term of a log entry, and the hash of the log up to and including it.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct PrefixHash {
+    term: u64,
+    hash: u64,
 }
 
-impl LogMatching {
-    /// Stores the hash of the log up to and including this entry. Returns whether a different hash
-    /// was already stored for the same index and term.
-    fn record_hash_conflicts(&mut self, slot: u64, entry: &Entry) -> bool {
-        let (epoch, chain) = (entry.slot.epoch, entry.chain);
-        let index = slot as usize - 1;
-        if index == self.first_hash_by_index.len() {
-            self.first_hash_by_index.push((epoch, chain));
-            return false;
-        }
-        match self.first_hash_by_index.get(index) {
-            Some(&(seen, old)) if seen == epoch => {
-                if old != chain {
-                    self.first_hash_by_index[index] = (epoch, chain);
-                }
-                old != chain
-            }
-            _ => {
-                self.other_term_hashes.insert((slot, epoch), chain).is_some_and(|old| old != chain)
-            }
-        }
+impl PrefixHash {
+    const fn of(entry: &Entry) -> PrefixHash {
+        PrefixHash { term: entry.slot.epoch, hash: entry.chain }
     }
+}
 
-    fn check_entry(
-        &mut self,
-        record: &Record,
-        truth: &GroundTruth,
-        (who, slot, entry): (Address, u64, &Entry),
-        out: &mut Vec<Signal>,
-    ) {
-        if !self.record_hash_conflicts(slot, entry) {
-            return;
-        }
-        for (other, member) in truth.members().filter(|(other, m)| *other != who && m.lives()) {
-            let Some(theirs) = member.log.get(slot) else { continue };
-            let pair = (who.min(other), who.max(other));
-            if theirs.slot.epoch == entry.slot.epoch
-                && theirs.chain != entry.chain
-                && self.reported_pairs.insert(pair)
-            {
-                let [ours, theirs_is] =
-                    describe_distinctly(entry.slot, theirs.slot, describe_entry);
-                let (epoch, evidence) = (entry.slot.epoch, [theirs.event, record.id]);
-                let text = if entry.slot == theirs.slot {
-                    format!(
-                        "{who} and {other} agree on log entry {slot}, but not on the entries \
-                         before \
-                             it"
-                    )
-                } else {
-                    let both = format!("{ours} on {who} but {theirs_is} on {other}");
-                    format!("log entry {slot} of term {epoch} is {both}")
-                };
-                out.push(KIND.raised(record, Subject::Pair(pair.0, pair.1), &evidence, text));
-            }
-        }
-    }
-
-    /// Returns whether `log` is identical to one that has already been checked, judging by the hash
-    /// at its last entry.
-    fn is_already_checked(&self, log: &Log) -> bool {
-        let Some(last) = log.get(log.len()) else { return true };
-        self.first_hash_by_index.get(log.len() as usize - 1) == Some(&(last.slot.epoch, last.chain))
-    }
+/// The log matching oracle. For each index and term, it stores a hash of the log up to that entry.
+#[derive(Clone, Debug, Default)]
+struct LogMatching {
+    /// The hash for the first term seen at each index, which is usually the only one. Log index 1
+    /// is at position 0.
+    first_term_hashes: ChunkedList<PrefixHash>,
+    /// The hashes for any other terms, by index and term.
+    other_term_hashes: OrdMap<(u64, u64), u64>,
+    reported_pairs: BTreeSet<(Address, Address)>,
 }
 
 impl Oracle for LogMatching {
@@ -118,19 +66,21 @@ impl Oracle for LogMatching {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let EventKind::Noted(note) = &record.what else { return };
-        let Some(who) = record.who else { return };
-        let Some(member) = truth.member(who) else { return };
-        match note {
-            ProtocolEvent::Appended { slot, .. } => {
+        let EventKind::Noted(event) = &record.what else { return };
+        let Some(node) = record.who else { return };
+        let Some(member) = truth.member(node) else { return };
+        match event {
+            ProtocolEvent::Appended { slot: index, .. } => {
                 if let Some(entry) = truth.appended() {
-                    self.check_entry(record, truth, (who, *slot, entry), out);
+                    self.check_entry(record, truth, *index, entry, out);
                 }
             }
+            // A restarted node has read its log from disk. Unless the log is known, check all of
+            // it.
             ProtocolEvent::Restored(_) if !self.is_already_checked(&member.log) => {
-                for slot in 1..=member.log.len() {
-                    if let Some(entry) = member.log.get(slot) {
-                        self.check_entry(record, truth, (who, slot, entry), out);
+                for index in 1..=member.log.len() {
+                    if let Some(entry) = member.log.get(index) {
+                        self.check_entry(record, truth, index, entry, out);
                     }
                 }
             }
@@ -141,6 +91,87 @@ impl Oracle for LogMatching {
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
+}
+
+impl LogMatching {
+    /// Returns whether `log` is identical to one that has already been checked, judging by the hash
+    /// at its last entry.
+    fn is_already_checked(&self, log: &Log) -> bool {
+        let Some(last) = log.get(log.len()) else { return true };
+        self.first_term_hashes.get(log.len() as usize - 1) == Some(&PrefixHash::of(last))
+    }
+
+    /// Checks an entry that `record` added to a node's log against the logs of the other nodes.
+    fn check_entry(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        index: u64,
+        entry: &Entry,
+        out: &mut Vec<Signal>,
+    ) {
+        let prefix = PrefixHash::of(entry);
+        let previous_hash = self.replace_hash(index, prefix);
+        if previous_hash.is_none_or(|previous| previous == prefix.hash) {
+            return;
+        }
+
+        let Some(node) = record.who else { return };
+        // Some log had a different hash at this index and term. Find the live nodes that still do.
+        for (peer, member) in truth.members() {
+            if peer == node || !member.lives() {
+                continue;
+            }
+            let Some(peer_entry) = member.log.get(index) else { continue };
+            let peer_prefix = PrefixHash::of(peer_entry);
+            if peer_prefix.term != prefix.term || peer_prefix.hash == prefix.hash {
+                continue;
+            }
+            if self.reported_pairs.insert((node.min(peer), node.max(peer))) {
+                let text = describe_mismatch(index, node, entry, peer, peer_entry);
+                let evidence = [peer_entry.event, record.id];
+                out.push(KIND.raised(record, Subject::pair(node, peer), &evidence, text));
+            }
+        }
+    }
+
+    /// Stores the hash of the log up to `index`. Returns the hash that was stored for the same
+    /// index and term before, if any.
+    fn replace_hash(&mut self, index: u64, prefix: PrefixHash) -> Option<u64> {
+        let position = index as usize - 1;
+        // This is the first entry that any node has had at this index.
+        if position == self.first_term_hashes.len() {
+            self.first_term_hashes.push(prefix);
+            return None;
+        }
+        match self.first_term_hashes.get(position) {
+            Some(&previous) if previous.term == prefix.term => {
+                if previous.hash != prefix.hash {
+                    self.first_term_hashes[position] = prefix;
+                }
+                Some(previous.hash)
+            }
+            _ => self.other_term_hashes.insert((index, prefix.term), prefix.hash),
+        }
+    }
+}
+
+/// Describes two logs that have an entry with the same index and term, but differ up to it.
+fn describe_mismatch(
+    index: u64,
+    node: Address,
+    entry: &Entry,
+    peer: Address,
+    peer_entry: &Entry,
+) -> String {
+    if entry.slot == peer_entry.slot {
+        return format!(
+            "{node} and {peer} agree on log entry {index}, but not on the entries before it"
+        );
+    }
+    let term = entry.slot.epoch;
+    let [value, peer_value] = describe_distinctly(entry.slot, peer_entry.slot, describe_entry);
+    format!("log entry {index} of term {term} is {value} on {node} but {peer_value} on {peer}")
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(Accuracy::new(bounds)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "accuracy",
@@ -48,24 +49,6 @@ struct Accuracy {
     byzantine: BTreeSet<Address>,
 }
 
-impl Accuracy {
-    fn new(bounds: &Bounds) -> Accuracy {
-        let (crashed, reported_nodes, byzantine_nodes) =
-            (SmallMap::new(), BTreeSet::new(), BTreeSet::new());
-        Accuracy {
-            grace_period: bounds.progress_within,
-            crashed,
-            reported_nodes,
-            byzantine: byzantine_nodes,
-        }
-    }
-
-    fn restarted_recently(&self, target: Address, now: Instant) -> bool {
-        let back = self.crashed.get(&target).copied().flatten();
-        back.is_some_and(|back| now.since(back) <= self.grace_period)
-    }
-}
-
 impl Oracle for Accuracy {
     fn kind(&self) -> &'static Kind {
         &KIND
@@ -73,31 +56,68 @@ impl Oracle for Accuracy {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         self.byzantine.extend(newly_byzantine(record));
-        match (&record.what, record.who) {
-            (EventKind::Life(ProcessState::Down), Some(who)) => {
-                self.crashed.insert(who, None);
+
+        let Some(node) = record.who else { return };
+        match record.what {
+            EventKind::Life(ProcessState::Down) => {
+                self.crashed.insert(node, None);
             }
-            (EventKind::Life(ProcessState::Up | ProcessState::Paused), Some(who)) => {
-                if let Some(back) = self.crashed.get_mut(&who) {
-                    back.get_or_insert(record.at);
+            // The first such state after a crash is the restart. Later ones only pause or resume.
+            EventKind::Life(ProcessState::Up | ProcessState::Paused) => {
+                if let Some(restarted_at) = self.crashed.get_mut(&node) {
+                    restarted_at.get_or_insert(record.at);
                 }
             }
+            // `node` has declared `target` dead.
+            EventKind::Noted(ProtocolEvent::Buries(target)) => {
+                self.check_declared_dead(record, truth, node, target, out);
+            }
             _ => {}
-        }
-        let EventKind::Noted(ProtocolEvent::Buries(target)) = record.what else { return };
-        let (Some(who), Some(member)) = (record.who, truth.member(target)) else { return };
-        let is_false = member.lives()
-            && target != who
-            && !self.byzantine.contains(&target)
-            && !self.restarted_recently(target, record.at);
-        if is_false && self.reported_nodes.insert(target) {
-            let text = format!("{who} declares {target} dead, but it is {}", member.way_of_life());
-            out.push(KIND.raised(record, Subject::Node(target), &[record.id], text));
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl Accuracy {
+    fn new(bounds: &Bounds) -> Accuracy {
+        Accuracy {
+            grace_period: bounds.progress_within,
+            crashed: SmallMap::new(),
+            reported_nodes: BTreeSet::new(),
+            byzantine: BTreeSet::new(),
+        }
+    }
+
+    /// Raises a finding if `target`, which `observer` has declared dead, is alive.
+    fn check_declared_dead(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        observer: Address,
+        target: Address,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(member) = truth.member(target) else { return };
+        let is_exempt = target == observer
+            || self.byzantine.contains(&target)
+            || self.has_restarted_recently(target, record.at);
+        if !member.lives() || is_exempt {
+            return;
+        }
+
+        if self.reported_nodes.insert(target) {
+            let process_state = member.way_of_life();
+            let text = format!("{observer} declares {target} dead, but it is {process_state}");
+            out.push(KIND.raised(record, Subject::Node(target), &[record.id], text));
+        }
+    }
+
+    fn has_restarted_recently(&self, node: Address, now: Instant) -> bool {
+        let restarted_at = self.crashed.get(&node).copied().flatten();
+        restarted_at.is_some_and(|at| now.since(at) <= self.grace_period)
     }
 }
 

@@ -6,7 +6,7 @@
 use super::two_leaders::changes_leaders;
 use crate::oracles::display_names::Property;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::{ProcessState, Record};
+use crate::sim::{Address, ProcessState, Record};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -44,29 +44,37 @@ impl Oracle for NoLeader {
         }
         // Report nothing until the first leader has been elected, because a new cluster always
         // starts without one.
-        let Some((epoch, led)) = truth.last_led() else { return };
-        let is_led = !truth.current_leaders().is_empty();
-        if is_led == self.is_leaderless {
-            self.is_leaderless = !is_led;
-            if is_led {
-                out.push(KIND.cleared(record, Subject::World));
-                return;
-            }
-            let by = led.by;
-            let is_down = truth.member(by).is_some_and(|member| member.life == ProcessState::Down);
-            let why = if is_down { "crashed" } else { "stepped down" };
-            let term = truth.epoch_word();
-            let is_known = truth.members().all(|(node, _)| truth.knows(node));
-            let other = if is_known { "other" } else { "correct" };
-            let text =
-                format!("{by}, the leader of {term} {epoch}, {why}, and no {other} node leads");
-            out.push(KIND.raised(record, Subject::World, &[led.event, record.id], text));
+        let Some((epoch, last_election)) = truth.last_led() else { return };
+
+        let is_leaderless = truth.current_leaders().is_empty();
+        if is_leaderless == self.is_leaderless {
+            return;
+        }
+        self.is_leaderless = is_leaderless;
+
+        if is_leaderless {
+            let text = describe_loss(truth, last_election.by, epoch);
+            out.push(KIND.raised(record, Subject::World, &[last_election.event, record.id], text));
+        } else {
+            out.push(KIND.cleared(record, Subject::World));
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
+}
+
+/// Describes how the cluster lost its last leader.
+fn describe_loss(truth: &GroundTruth, leader: Address, epoch: u64) -> String {
+    let has_crashed = truth.member(leader).is_some_and(|member| member.life == ProcessState::Down);
+    let cause = if has_crashed { "crashed" } else { "stepped down" };
+    // The role of a Byzantine node is not known, so it may be acting as leader. If there is one,
+    // claim only that no correct node leads.
+    let are_all_roles_known = truth.members().all(|(node, _)| truth.was_never_byzantine(node));
+    let qualifier = if are_all_roles_known { "other" } else { "correct" };
+    let term = truth.epoch_word();
+    format!("{leader}, the leader of {term} {epoch}, {cause}, and no {qualifier} node leads")
 }
 
 #[cfg(test)]

@@ -21,6 +21,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(OneVotePerTerm::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "one vote per term",
@@ -30,10 +31,17 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(160, "DOUBLE VOTE", "Two leaders can win the same term."),
 };
 
+#[derive(Clone, Copy, Debug)]
+struct Vote {
+    candidate: Address,
+    event: EventId,
+}
+
 /// Tracks each node's first vote in each term.
 #[derive(Clone, Debug, Default)]
 struct OneVotePerTerm {
-    votes: OrdMap<(Address, u64), (Address, EventId)>,
+    /// The first votes, by voter and term.
+    first_votes: OrdMap<(Address, u64), Vote>,
     reported_nodes: BTreeSet<Address>,
 }
 
@@ -46,12 +54,18 @@ impl Oracle for OneVotePerTerm {
         let EventKind::Noted(ProtocolEvent::Voted { epoch, candidate }) = record.what else {
             return;
         };
-        let Some(who) = record.who else { return };
-        let first = *self.votes.entry((who, epoch)).or_insert((candidate, record.id));
-        if first.0 != candidate && self.reported_nodes.insert(who) {
-            let text = format!("{who} voted for both {} and {candidate} in term {epoch}", first.0);
-            out.push(KIND.raised(record, Subject::Node(who), &[first.1, record.id], text));
+        let Some(voter) = record.who else { return };
+
+        let vote = Vote { candidate, event: record.id };
+        let first = *self.first_votes.entry((voter, epoch)).or_insert(vote);
+        if first.candidate == candidate || self.reported_nodes.contains(&voter) {
+            return;
         }
+        self.reported_nodes.insert(voter);
+
+        let text =
+            format!("{voter} voted for both {} and {candidate} in term {epoch}", first.candidate);
+        out.push(KIND.raised(record, Subject::Node(voter), &[first.event, record.id], text));
     }
 
     fn fork(&self) -> Box<dyn Oracle> {

@@ -15,6 +15,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(LockedOut),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "operator access",
@@ -35,12 +36,13 @@ impl Oracle for LockedOut {
     }
 
     fn observe(&mut self, record: &Record, _truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(who) = record.who else { return };
-        let subject = Subject::Node(who);
+        let Some(operators) = record.who else { return };
+        let subject = Subject::Node(operators);
         match record.what {
             EventKind::Noted(ProtocolEvent::Impaired { by: LOCKED_OUT }) => {
-                let text =
-                    format!("{who} cannot start the repair: the tools depend on a failed service");
+                let text = format!(
+                    "{operators} cannot start the repair: the tools depend on a failed service"
+                );
                 out.push(KIND.raised(record, subject, &[record.id], text));
             }
             EventKind::Noted(ProtocolEvent::Mended { by: LOCKED_OUT }) => {

@@ -5,7 +5,7 @@
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::{EventKind, ProcessState, ProtocolEvent, Record};
+use crate::sim::{Address, EventKind, ProcessState, ProtocolEvent, Record};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -17,6 +17,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(Overloaded::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no overload",
@@ -29,7 +30,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks the overloaded nodes.
 #[derive(Clone, Debug, Default)]
 struct Overloaded {
-    overloaded_nodes: Vec<Subject>,
+    overloaded_nodes: Vec<Address>,
 }
 
 impl Oracle for Overloaded {
@@ -37,34 +38,32 @@ impl Oracle for Overloaded {
         &KIND
     }
 
-    fn observe(&mut self, record: &Record, _truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(who) = record.who else { return };
-        let subject = Subject::Node(who);
+    fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
+        let Some(node) = record.who else { return };
+        let was_overloaded = self.overloaded_nodes.contains(&node);
         match record.what {
-            EventKind::Noted(ProtocolEvent::Overloaded { waiting })
-                if !self.overloaded_nodes.contains(&subject) =>
-            {
-                self.overloaded_nodes.push(subject);
+            EventKind::Noted(ProtocolEvent::Overloaded { waiting }) if !was_overloaded => {
+                self.overloaded_nodes.push(node);
                 let text = format!(
-                    "{who}'s queue is full ({waiting} waiting), so it rejects new requests"
+                    "{node}'s queue is full ({waiting} waiting), so it rejects new requests"
                 );
-                out.push(KIND.raised(record, subject, &[record.id], text));
+                out.push(KIND.raised(record, Subject::Node(node), &[record.id], text));
             }
-            EventKind::Noted(ProtocolEvent::Taken { connections, waiting })
-                if !self.overloaded_nodes.contains(&subject) =>
-            {
-                self.overloaded_nodes.push(subject);
+            // All connections of a pool are taken.
+            EventKind::Noted(ProtocolEvent::Taken { connections, waiting }) if !was_overloaded => {
+                self.overloaded_nodes.push(node);
                 let text = format!(
-                    "{who}'s connection pool is exhausted ({connections} in use, {waiting} waiting)"
+                    "{node}'s connection pool is exhausted ({connections} in use, {waiting} \
+                     waiting)"
                 );
-                out.push(KIND.raised(record, subject, &[record.id], text));
+                out.push(KIND.raised(record, Subject::Node(node), &[record.id], text));
             }
-            EventKind::Noted(ProtocolEvent::Relieved) | EventKind::Life(ProcessState::Down) => {
-                let before = self.overloaded_nodes.len();
-                self.overloaded_nodes.retain(|full| *full != subject);
-                if self.overloaded_nodes.len() < before {
-                    out.push(KIND.cleared(record, subject));
-                }
+            // The overload ends when the node reports so, or crashes.
+            EventKind::Noted(ProtocolEvent::Relieved) | EventKind::Life(ProcessState::Down)
+                if was_overloaded =>
+            {
+                self.overloaded_nodes.retain(|other| *other != node);
+                out.push(KIND.cleared(record, Subject::Node(node)));
             }
             _ => {}
         }

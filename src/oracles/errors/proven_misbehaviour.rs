@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::sim::event_and_timer_text::note_text;
 use crate::sim::{Address, EventKind, ProtocolEvent, Record};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -22,6 +23,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(ProvenMisbehaviour::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no proven misbehaviour",
@@ -46,10 +48,11 @@ impl Oracle for ProvenMisbehaviour {
         let EventKind::Noted(ProtocolEvent::Accuses { culprit, slot, proof }) = record.what else {
             return;
         };
-        let Some(who) = record.who else { return };
+        let Some(accuser) = record.who else { return };
         if self.accused.insert(culprit) {
-            let proof = crate::sim::event_and_timer_text::note_text(proof);
-            let text = format!("{who} has evidence against {culprit}: {proof} at height {slot}");
+            let proof = note_text(proof);
+            let text =
+                format!("{accuser} has evidence against {culprit}: {proof} at height {slot}");
             out.push(KIND.raised(record, Subject::Node(culprit), &[record.id], text));
         }
     }

@@ -41,27 +41,29 @@ impl Oracle for StaleLeader {
         if !changes_leaders(&record.what) {
             return;
         }
-        let Some((newest, led)) = truth.last_led() else { return };
-        let is_stale = |who: Address| {
-            truth.knows(who)
-                && truth.member(who).is_some_and(|m| m.role == Role::Leader && m.epoch < newest)
-        };
-        self.stale.retain(|&who| {
-            if !is_stale(who) {
-                out.push(KIND.cleared(record, Subject::Node(who)));
+        let Some((newest_epoch, election)) = truth.last_led() else { return };
+
+        let no_longer_stale =
+            self.stale.extract_if(.., |node| !is_stale(truth, *node, newest_epoch));
+        for node in no_longer_stale {
+            out.push(KIND.cleared(record, Subject::Node(node)));
+        }
+
+        for &leader in truth.current_leaders() {
+            if !is_stale(truth, leader, newest_epoch) {
+                continue;
             }
-            is_stale(who)
-        });
-        for &who in truth.current_leaders().iter().filter(|who| is_stale(**who)) {
-            let Some(member) = truth.member(who) else { continue };
-            if self.stale.insert(who) {
-                let (by, term, old) = (led.by, truth.epoch_word(), member.epoch);
+            let Some(member) = truth.member(leader) else { continue };
+            if self.stale.insert(leader) {
+                let term = truth.epoch_word();
+                let old_epoch = member.epoch;
+                let successor = election.by;
                 let text = format!(
-                    "{who} still acts as the leader of {term} {old}, but {by} was elected in \
-                     {term} {newest}"
+                    "{leader} still acts as the leader of {term} {old_epoch}, but {successor} was \
+                     elected in {term} {newest_epoch}"
                 );
-                let evidence = [member.took_role, led.event];
-                out.push(KIND.raised(record, Subject::Node(who), &evidence, text));
+                let evidence = [member.took_role, election.event];
+                out.push(KIND.raised(record, Subject::Node(leader), &evidence, text));
             }
         }
     }
@@ -69,6 +71,13 @@ impl Oracle for StaleLeader {
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
+}
+
+/// Returns whether `node` acts as the leader of an epoch before `newest_epoch`. A node that has
+/// been Byzantine does not count, because its role is not known.
+fn is_stale(truth: &GroundTruth, node: Address, newest_epoch: u64) -> bool {
+    let Some(member) = truth.member(node) else { return false };
+    truth.was_never_byzantine(node) && member.role == Role::Leader && member.epoch < newest_epoch
 }
 
 #[cfg(test)]

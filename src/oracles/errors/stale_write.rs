@@ -4,6 +4,8 @@
 //! alone cannot prevent it, but a fencing token does (Burrows 2006, sequencers).
 //!
 //! A write that a crash loses before it is synced was never acknowledged, so it supersedes nothing.
+//!
+//! An *epoch* is one holder's tenure of the lock; a later holder has a higher number.
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
@@ -24,6 +26,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(StaleWrite::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no stale write",
@@ -33,44 +36,22 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(130, "STALE WRITE", "A stale leader's write was accepted."),
 };
 
+/// The first write that a replica accepted from an epoch.
+#[derive(Clone, Copy, Debug)]
+struct AcceptedWrite {
+    epoch: u64,
+    event: EventId,
+}
+
 /// Tracks the newest epoch from which each replica has accepted a write.
 #[derive(Clone, Debug, Default)]
 struct StaleWrite {
-    newest: SmallMap<Address, (u64, EventId)>,
+    newest: SmallMap<Address, AcceptedWrite>,
     reported_nodes: SmallMap<Address, ()>,
     /// The nodes that lost unsynced writes in a crash, and have not restarted yet.
     lost_unsynced: SmallMap<Address, ()>,
     /// Whether a crash may also lose writes that a node believes to be durable.
     has_unreliable_disk: bool,
-}
-
-impl StaleWrite {
-    fn check_write(&mut self, who: Address, epoch: u64, record: &Record) -> Option<Signal> {
-        let newest = self.newest.entry(who).or_insert((epoch, record.id));
-        if epoch > newest.0 {
-            *newest = (epoch, record.id);
-        }
-        (epoch < newest.0 && self.reported_nodes.insert(who, ()).is_none()).then(|| {
-            let text = format!(
-                "{who} accepted a write from epoch {epoch} after one from epoch {}",
-                newest.0
-            );
-            KIND.raised(record, Subject::Node(who), &[newest.1, record.id], text)
-        })
-    }
-}
-
-fn makes_disk_unreliable(what: &EventKind) -> bool {
-    match what {
-        EventKind::Pulled { lever, .. } => matches!(
-            **lever,
-            FaultPrimitive::Disk { mood: CrashDurability::Wiped, .. }
-                | FaultPrimitive::Setting { setting: Setting::Flush { .. }, .. }
-                | FaultPrimitive::Early { .. }
-        ),
-        EventKind::Switched { switch, on } => *switch == FSYNC && !on,
-        _ => false,
-    }
 }
 
 impl Oracle for StaleWrite {
@@ -80,20 +61,21 @@ impl Oracle for StaleWrite {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         self.has_unreliable_disk |= truth.facts.wipes_disks || makes_disk_unreliable(&record.what);
-        let Some(who) = record.who else { return };
+
+        let Some(node) = record.who else { return };
         match record.what {
             EventKind::Noted(ProtocolEvent::Stored { epoch }) => {
-                out.extend(self.check_write(who, epoch, record));
+                self.check_write(record, node, epoch, out);
             }
+            // A crash lost disk writes. On a reliable disk, only unacknowledged writes are lost, so
+            // they can be forgotten. On an unreliable one, they may have been acknowledged, so they
+            // still count.
             EventKind::Forgot { .. } if !self.has_unreliable_disk => {
-                self.lost_unsynced.insert(who, ());
+                self.lost_unsynced.insert(node, ());
             }
             // A restarted replica first reports the highest epoch that its disk knows of.
-            EventKind::Noted(ProtocolEvent::Role { epoch, .. })
-                if self.lost_unsynced.remove(&who).is_some()
-                    && self.newest.get(&who).is_some_and(|newest| newest.0 > epoch) =>
-            {
-                self.newest.remove(&who);
+            EventKind::Noted(ProtocolEvent::Role { epoch, .. }) => {
+                self.forget_unsynced_write(node, epoch);
             }
             _ => {}
         }
@@ -101,6 +83,49 @@ impl Oracle for StaleWrite {
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl StaleWrite {
+    /// Checks a write from `epoch` that `node` has accepted.
+    fn check_write(&mut self, record: &Record, node: Address, epoch: u64, out: &mut Vec<Signal>) {
+        let write = AcceptedWrite { epoch, event: record.id };
+        let newest = self.newest.entry(node).or_insert(write);
+        if epoch > newest.epoch {
+            *newest = write;
+        } else if epoch < newest.epoch && !self.reported_nodes.contains_key(&node) {
+            self.reported_nodes.insert(node, ());
+            let text = format!(
+                "{node} accepted a write from epoch {epoch} after one from epoch {}",
+                newest.epoch
+            );
+            out.push(KIND.raised(record, Subject::Node(node), &[newest.event, record.id], text));
+        }
+    }
+
+    /// Forgets the newest write of a restarted node if the crash lost it before it was synced.
+    fn forget_unsynced_write(&mut self, node: Address, epoch_on_disk: u64) {
+        let has_lost_writes = self.lost_unsynced.remove(&node).is_some();
+        if has_lost_writes
+            && self.newest.get(&node).is_some_and(|newest| newest.epoch > epoch_on_disk)
+        {
+            self.newest.remove(&node);
+        }
+    }
+}
+
+/// Returns whether an event is a fault or a setting after which a crash may lose writes that a node
+/// believes to be durable.
+fn makes_disk_unreliable(event: &EventKind) -> bool {
+    match event {
+        EventKind::Pulled { lever: primitive, .. } => matches!(
+            **primitive,
+            FaultPrimitive::Disk { mood: CrashDurability::Wiped, .. }
+                | FaultPrimitive::Setting { setting: Setting::Flush { .. }, .. }
+                | FaultPrimitive::Early { .. }
+        ),
+        EventKind::Switched { switch: FSYNC, on: false } => true,
+        _ => false,
     }
 }
 

@@ -19,6 +19,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(AgreementOracle::for_kind(&KIND)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "state machine safety",

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::Property;
+use crate::oracles::state::ground_truth::Member;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, EventKind, ProcessState, ProtocolEvent, Record};
 
@@ -31,6 +32,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks the pairs of concurrent leaders.
 #[derive(Clone, Debug, Default)]
 struct TwoLeaders {
+    /// The lower address of each pair comes first.
     pairs: BTreeSet<(Address, Address)>,
 }
 
@@ -40,38 +42,20 @@ impl Oracle for TwoLeaders {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let (Some(who), true) = (record.who, changes_leaders(&record.what)) else { return };
-        let Some(member) = truth.member(who) else { return };
-        if !member.role.is_alone() {
-            self.pairs.retain(|&(a, b)| {
-                let gone = a == who || b == who;
-                if gone {
-                    out.push(KIND.cleared(record, Subject::Pair(a, b)));
-                }
-                !gone
-            });
+        if !changes_leaders(&record.what) {
             return;
         }
-        for &other in truth.current_leaders().iter().filter(|it| **it != who && truth.knows(**it)) {
-            let pair = (who.min(other), who.max(other));
-            let Some(rival) = truth.member(other) else { continue };
-            if self.pairs.insert(pair) {
-                let term = truth.epoch_word();
-                let text = match (rival.epoch, member.epoch) {
-                    (old, new) if old == new => {
-                        format!("{} and {} are both leaders of {term} {new}", pair.0, pair.1)
-                    }
-                    (old, new) => {
-                        format!(
-                            "both {other} ({term} {old}) and {who} ({term} {new}) act as leader, \
-                             and {} has not learned of {term} {}",
-                            if old < new { other } else { who },
-                            old.max(new)
-                        )
-                    }
-                };
-                let evidence = [rival.took_role, record.id];
-                out.push(KIND.raised(record, Subject::Pair(pair.0, pair.1), &evidence, text));
+        let Some(node) = record.who else { return };
+        let Some(member) = truth.member(node) else { return };
+
+        // `is_alone` holds for the roles that at most one node should have, such as leader.
+        let is_leader = member.role.is_alone();
+        if is_leader {
+            self.report_rivals(record, truth, node, member, out);
+        } else {
+            // The node does not lead, so clear every pair that includes it.
+            for (lower, higher) in self.pairs.extract_if(.., |&(a, b)| a == node || b == node) {
+                out.push(KIND.cleared(record, Subject::Pair(lower, higher)));
             }
         }
     }
@@ -81,10 +65,51 @@ impl Oracle for TwoLeaders {
     }
 }
 
+impl TwoLeaders {
+    /// Raises a finding for each other node that acts as leader beside `leader`.
+    fn report_rivals(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        leader: Address,
+        leader_state: &Member,
+        out: &mut Vec<Signal>,
+    ) {
+        for &rival in truth.current_leaders() {
+            // The role of a node that has been Byzantine is not known.
+            if rival == leader || !truth.was_never_byzantine(rival) {
+                continue;
+            }
+            let Some(rival_state) = truth.member(rival) else { continue };
+            let lower = leader.min(rival);
+            let higher = leader.max(rival);
+            if !self.pairs.insert((lower, higher)) {
+                continue;
+            }
+
+            let term = truth.epoch_word();
+            let epoch = leader_state.epoch;
+            let rival_epoch = rival_state.epoch;
+            let text = if rival_epoch == epoch {
+                format!("{lower} and {higher} are both leaders of {term} {epoch}")
+            } else {
+                let stale_leader = if rival_epoch < epoch { rival } else { leader };
+                let newest_epoch = rival_epoch.max(epoch);
+                format!(
+                    "both {rival} ({term} {rival_epoch}) and {leader} ({term} {epoch}) act as \
+                     leader, and {stale_leader} has not learned of {term} {newest_epoch}"
+                )
+            };
+            let evidence = [rival_state.took_role, record.id];
+            out.push(KIND.raised(record, Subject::Pair(lower, higher), &evidence, text));
+        }
+    }
+}
+
 /// Returns whether an event may change the set of leaders.
-pub(super) const fn changes_leaders(what: &EventKind) -> bool {
+pub(super) const fn changes_leaders(event: &EventKind) -> bool {
     matches!(
-        what,
+        event,
         EventKind::Noted(ProtocolEvent::Role { .. })
             | EventKind::Life(ProcessState::Down)
             | EventKind::Booted

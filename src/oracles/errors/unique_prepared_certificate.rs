@@ -6,8 +6,13 @@
 //!
 //! A node counts its own vote before the vote is durable and sent. If a crash then loses the vote,
 //! a certificate that no other node has seen never took effect.
+//!
+//! In PBFT, a *prepared certificate* is a quorum of matching votes that assign a request to a
+//! sequence number (a *slot*). A *view* is the tenure of one primary.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use imbl::OrdMap;
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::{describe_distinctly, describe_entry};
@@ -25,6 +30,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(UniqueCertificate::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "unique certificates",
@@ -43,7 +49,8 @@ const CERTIFICATES_MAX: usize = 4_096;
 #[derive(Clone, Copy, Debug)]
 struct FirstCertificate {
     entry: Slot,
-    by: Address,
+    /// The node that reported it.
+    node: Address,
     event: EventId,
     /// Whether another node has reported it too.
     is_confirmed: bool,
@@ -53,23 +60,9 @@ struct FirstCertificate {
 /// number and view.
 #[derive(Clone, Debug, Default)]
 struct UniqueCertificate {
-    first: imbl::OrdMap<(u64, u64), FirstCertificate>,
+    /// The first certificates, by sequence number (slot) and view.
+    certificates: OrdMap<(u64, u64), FirstCertificate>,
     reported_slots: BTreeSet<u64>,
-}
-
-impl UniqueCertificate {
-    /// Forgets the unconfirmed certificates that `node` may have lost with its last `writes` disk
-    /// writes. Each certificate takes at least one write.
-    fn forget(&mut self, node: Address, writes: u64) {
-        let own = self.first.iter().filter(|(_, first)| first.by == node);
-        let own: BTreeMap<EventId, _> =
-            own.map(|(key, first)| (first.event, (*key, *first))).collect();
-        for (key, first) in own.values().rev().take(writes as usize) {
-            if !first.is_confirmed {
-                self.first.remove(key);
-            }
-        }
-    }
 }
 
 impl Oracle for UniqueCertificate {
@@ -78,31 +71,69 @@ impl Oracle for UniqueCertificate {
     }
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(who) = record.who else { return };
-        let (slot, entry) = match record.what {
-            EventKind::Noted(ProtocolEvent::Prepared { slot, entry }) => (slot, entry),
-            EventKind::Forgot { writes } => return self.forget(who, writes),
-            _ => return,
-        };
-        let first = FirstCertificate { entry, by: who, event: record.id, is_confirmed: false };
-        let known = self.first.entry((slot, entry.epoch)).or_insert(first);
-        known.is_confirmed |= known.by != who;
-        if !known.entry.holds_same(&entry) && self.reported_slots.insert(slot) {
-            let (by, view) = (known.by, entry.epoch);
-            let [old, new] = describe_distinctly(known.entry, entry, describe_entry);
-            let text = format!(
-                "{by} has a prepared certificate for {old} in slot {slot} of view {view}, but \
-                 {who} has one for {new}"
-            );
-            out.push(KIND.raised(record, Subject::Slot(slot), &[known.event, record.id], text));
-        }
-        if self.first.len() > CERTIFICATES_MAX {
-            self.first = self.first.without_min().1;
+        let Some(node) = record.who else { return };
+        match record.what {
+            EventKind::Noted(ProtocolEvent::Prepared { slot, entry }) => {
+                self.check_certificate(record, node, slot, entry, out);
+                if self.certificates.len() > CERTIFICATES_MAX {
+                    let (_, remaining) = self.certificates.without_min();
+                    self.certificates = remaining;
+                }
+            }
+            // A crash lost the node's last `writes` disk writes.
+            EventKind::Forgot { writes } => self.forget_lost_certificates(node, writes),
+            _ => {}
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl UniqueCertificate {
+    /// Compares a certificate that `node` has prepared with the first one for its slot and view.
+    fn check_certificate(
+        &mut self,
+        record: &Record,
+        node: Address,
+        slot: u64,
+        entry: Slot,
+        out: &mut Vec<Signal>,
+    ) {
+        let view = entry.epoch;
+        let certificate = FirstCertificate { entry, node, event: record.id, is_confirmed: false };
+        let first = self.certificates.entry((slot, view)).or_insert(certificate);
+        first.is_confirmed |= first.node != node;
+        if first.entry.holds_same(&entry) || self.reported_slots.contains(&slot) {
+            return;
+        }
+        self.reported_slots.insert(slot);
+
+        let [old, new] = describe_distinctly(first.entry, entry, describe_entry);
+        let text = format!(
+            "{} has a prepared certificate for {old} in slot {slot} of view {view}, but {node} has \
+             one for {new}",
+            first.node
+        );
+        out.push(KIND.raised(record, Subject::Slot(slot), &[first.event, record.id], text));
+    }
+
+    /// Forgets the unconfirmed certificates that `node` may have lost with its last `lost_writes`
+    /// disk writes. Each certificate takes at least one write, so only its newest `lost_writes`
+    /// certificates can be affected.
+    fn forget_lost_certificates(&mut self, node: Address, lost_writes: u64) {
+        let oldest_first: BTreeMap<EventId, _> = self
+            .certificates
+            .iter()
+            .filter(|(_, certificate)| certificate.node == node)
+            .map(|(key, certificate)| (certificate.event, (*key, *certificate)))
+            .collect();
+        for (key, certificate) in oldest_first.values().rev().take(lost_writes as usize) {
+            if !certificate.is_confirmed {
+                self.certificates.remove(key);
+            }
+        }
     }
 }
 

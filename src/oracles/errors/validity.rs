@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::describe_entry;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::{ClientReport, EventKind, ProtocolEvent, Record};
+use crate::sim::{ClientReport, EventKind, ProtocolEvent, Record, Slot};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -18,6 +18,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(Validity::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "validity",
@@ -37,46 +38,56 @@ struct Validity {
     reported_slots: BTreeSet<u64>,
 }
 
-impl Validity {
-    fn record_request(&mut self, key: u64) {
-        match self.requested_ranges.range_mut(..=key).next_back() {
-            Some((_, last)) if key <= *last + 1 => *last = key.max(*last),
-            _ => {
-                self.requested_ranges.insert(key, key);
-            }
-        }
-    }
-
-    fn was_requested(&self, key: u64) -> bool {
-        self.requested_ranges.range(..=key).next_back().is_some_and(|(_, last)| key <= *last)
-    }
-}
-
 impl Oracle for Validity {
     fn kind(&self) -> &'static Kind {
         &KIND
     }
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
-        let (slot, entry) = match record.what {
-            EventKind::Client(ClientReport::Called { call, .. }) => {
-                return self.record_request(call.key());
+        match record.what {
+            EventKind::Client(ClientReport::Called { call, .. }) => self.record_request(call.key()),
+            EventKind::Noted(ProtocolEvent::Decided { slot, entry }) => {
+                self.check_decision(record, slot, entry, out);
             }
-            EventKind::Noted(ProtocolEvent::Decided { slot, entry }) => (slot, entry),
-            _ => return,
-        };
-        let Some(who) = record.who else { return };
-        if entry.value != 0 && !self.was_requested(entry.value) && self.reported_slots.insert(slot)
-        {
-            let what = describe_entry(entry);
-            let text =
-                format!("{who} decided {what} in slot {slot}, which no client had requested");
-            out.push(KIND.raised(record, Subject::Slot(slot), &[record.id], text));
+            _ => {}
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl Validity {
+    /// Adds a request's key to the range that contains or directly precedes it, or starts a new
+    /// one.
+    fn record_request(&mut self, key: u64) {
+        if let Some((_, last)) = self.requested_ranges.range_mut(..=key).next_back()
+            && key <= *last + 1
+        {
+            *last = key.max(*last);
+        } else {
+            self.requested_ranges.insert(key, key);
+        }
+    }
+
+    fn check_decision(&mut self, record: &Record, slot: u64, entry: Slot, out: &mut Vec<Signal>) {
+        let Some(node) = record.who else { return };
+        let is_no_op = entry.value == 0;
+        if is_no_op || self.was_requested(entry.value) {
+            return;
+        }
+
+        if self.reported_slots.insert(slot) {
+            let value = describe_entry(entry);
+            let text =
+                format!("{node} decided {value} in slot {slot}, which no client had requested");
+            out.push(KIND.raised(record, Subject::Slot(slot), &[record.id], text));
+        }
+    }
+
+    fn was_requested(&self, key: u64) -> bool {
+        self.requested_ranges.range(..=key).next_back().is_some_and(|(_, last)| key <= *last)
     }
 }
 

@@ -33,54 +33,32 @@ pub(crate) static PROPERTY: Property = Property {
     headline: None,
 };
 
-/// Minimum (count, duration) of an unbroken series of rejected writes for the system to count as
-/// unavailable for writes.
-const REJECTIONS_MIN: (usize, Span) = (5, Span::secs(1));
+/// Minimum number of consecutive rejected writes for the system to count as unavailable for writes.
+const REJECTIONS_MIN: usize = 5;
+/// Minimum time that those rejections must span.
+const STREAK_DURATION_MIN: Span = Span::secs(1);
+
+/// A series of consecutive rejected writes.
+#[derive(Clone, Copy, Debug)]
+struct Streak {
+    /// Time of the first rejection.
+    since: Instant,
+    rejections: usize,
+}
 
 /// The availability oracle. It reports requests that timed out, and periods in which every write is
 /// rejected.
 #[derive(Clone, Debug)]
 struct Available {
     deadline: Span,
-    /// The current streak of rejected writes, as (time of the first rejection, number of
-    /// rejections).
-    rejections: Option<(Instant, usize)>,
+    /// The rejections since the last write that was served.
+    streak: Option<Streak>,
     /// The rejected writes that have not been reported yet.
     unreported: Vector<Operation>,
     /// Whether the run has transactions. Only then does a refused write (an abort) count against
     /// availability; a write-once register, for example, rightly refuses every write after the
     /// first.
     has_transactions: bool,
-}
-
-impl Available {
-    fn new(bounds: &Bounds) -> Available {
-        Available {
-            deadline: bounds.deadline,
-            rejections: None,
-            unreported: Vector::new(),
-            has_transactions: false,
-        }
-    }
-
-    fn record_rejection(&mut self, record: &Record, write: Operation, out: &mut Vec<Signal>) {
-        let (since, count) = self.rejections.get_or_insert((record.at, 0));
-        *count += 1;
-        self.unreported.push_back(write);
-        let lasted = record.at.since(*since);
-        if *count < REJECTIONS_MIN.0 || lasted < REJECTIONS_MIN.1 {
-            return;
-        }
-        for write in std::mem::take(&mut self.unreported) {
-            let ((client, serial), op) = (write.call, write.op);
-            let text = format!(
-                "request {client}#{serial} ({op}) was rejected, and no write has succeeded for {}",
-                format_rounded(lasted)
-            );
-            let evidence = [write.called, write.witness()];
-            out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
-        }
-    }
 }
 
 impl Oracle for Available {
@@ -91,35 +69,68 @@ impl Oracle for Available {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         self.has_transactions |=
             matches!(record.what, EventKind::Noted(ProtocolEvent::TransactionBegan { .. }));
-        let (EventKind::Client(report), Some(closed)) =
-            (&record.what, truth.history().just_completed())
-        else {
-            return;
-        };
-        let (call, op) = match *report {
-            ClientReport::GaveUp { call, op } => (call, op),
-            ClientReport::Returned { op: Op::Write { .. }, outcome, .. }
-                if outcome == Outcome::Busy
-                    || outcome == Outcome::Refused && self.has_transactions =>
-            {
-                return self.record_rejection(record, *closed, out);
+
+        let EventKind::Client(report) = &record.what else { return };
+        let Some(request) = truth.history().just_completed() else { return };
+        match *report {
+            ClientReport::GaveUp { call, op } => {
+                let waited = record.at.since(request.called_at);
+                // A client can also give up before its deadline, which is not a timeout.
+                let verb = if waited >= self.deadline { "timed out" } else { "failed" };
+                let text = format!("request {call} ({op}) {verb} after {}", format_rounded(waited));
+                let (client, serial) = request.call;
+                let evidence = [request.called, record.id];
+                out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
             }
-            ClientReport::Returned { op: Op::Write { .. }, .. } => {
-                (self.rejections, self.unreported) = (None, Vector::new());
-                return;
+            ClientReport::Returned { op: Op::Write { .. }, outcome, .. } => {
+                let is_abort = outcome == Outcome::Refused && self.has_transactions;
+                if outcome == Outcome::Busy || is_abort {
+                    self.record_rejection(record, *request, out);
+                } else {
+                    self.streak = None;
+                    self.unreported = Vector::new();
+                }
             }
-            _ => return,
-        };
-        let waited = record.at.since(closed.called_at);
-        let (client, serial) = closed.call;
-        let how = if waited >= self.deadline { "timed out" } else { "failed" };
-        let text = format!("request {call} ({op}) {how} after {}", format_rounded(waited));
-        let evidence = [closed.called, record.id];
-        out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
+            _ => {}
+        }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl Available {
+    fn new(bounds: &Bounds) -> Available {
+        Available {
+            deadline: bounds.deadline,
+            streak: None,
+            unreported: Vector::new(),
+            has_transactions: false,
+        }
+    }
+
+    /// Adds a rejected write to the streak. Once the streak is long enough, reports each of its
+    /// writes.
+    fn record_rejection(&mut self, record: &Record, rejected: Operation, out: &mut Vec<Signal>) {
+        let streak = self.streak.get_or_insert(Streak { since: record.at, rejections: 0 });
+        streak.rejections += 1;
+        self.unreported.push_back(rejected);
+
+        let duration = record.at.since(streak.since);
+        if streak.rejections < REJECTIONS_MIN || duration < STREAK_DURATION_MIN {
+            return;
+        }
+        for write in std::mem::take(&mut self.unreported) {
+            let (client, serial) = write.call;
+            let text = format!(
+                "request {client}#{serial} ({}) was rejected, and no write has succeeded for {}",
+                write.op,
+                format_rounded(duration)
+            );
+            let evidence = [write.called, write.witness()];
+            out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use crate::oracles::display_names::{FailureClass, Headline, Property};
 use crate::oracles::finding::{describe_entry, request_for_key};
 use crate::oracles::state::log_tracker::Decision;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record, Role};
+use crate::sim::{Address, EventKind, ProtocolEvent, Record, Role};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -22,6 +22,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(Durable::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "durability",
@@ -38,50 +39,8 @@ const REPORTED_WRITES_MAX: usize = 8;
 /// The durability oracle. It records the acknowledged writes that were later lost.
 #[derive(Clone, Debug, Default)]
 struct Durable {
+    /// The request keys (`CallId::key`) of the lost writes.
     lost: BTreeSet<u64>,
-}
-
-impl Durable {
-    fn report_loss(
-        &mut self,
-        record: &Record,
-        (decision, ack_event): (&Decision, EventId),
-        how: &str,
-        out: &mut Vec<Signal>,
-    ) {
-        let Some((client, serial)) = request_for_key(decision.entry.value) else { return };
-        if self.lost.insert(decision.entry.value) {
-            let text = format!("write {client}#{serial} was acknowledged, but {how}");
-            let subject = Subject::Call(client, serial);
-            out.push(KIND.raised(record, subject, &[ack_event, record.id], text));
-        }
-    }
-
-    fn check_new_leader(
-        &mut self,
-        record: &Record,
-        truth: &GroundTruth,
-        (who, epoch): (Address, u64),
-        out: &mut Vec<Signal>,
-    ) {
-        let (Some(member), log_tracker) = (truth.member(who), truth.logs()) else { return };
-        // Check only the writes committed up to this leader's `epoch`. A node can win an old
-        // election late, and is not required to have entries from newer epochs.
-        let up_to = log_tracker.acknowledged().min(log_tracker.decided_up_to(epoch));
-        let missing = |slot: u64, decision: &Decision| {
-            member.log.get(slot).is_none_or(|entry| entry.slot != decision.entry)
-        };
-        let lost = log_tracker
-            .acknowledged_in(member.log.matching_prefix_len(), up_to)
-            .filter(|(slot, decision)| missing(*slot, decision));
-        for (slot, decision) in lost.take(REPORTED_WRITES_MAX) {
-            let term = truth.epoch_word();
-            let how = format!("{who}, the leader of {term} {epoch}, lacks it (log entry {slot})");
-            if let Some(ack_event) = decision.acknowledged {
-                self.report_loss(record, (decision, ack_event), &how, out);
-            }
-        }
-    }
 }
 
 impl Oracle for Durable {
@@ -90,19 +49,22 @@ impl Oracle for Durable {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let (EventKind::Noted(note), Some(who)) = (&record.what, record.who) else { return };
-        match note {
-            ProtocolEvent::Role { role: Role::Leader, epoch } => {
-                self.check_new_leader(record, truth, (who, *epoch), out);
+        let Some(node) = record.who else { return };
+        match record.what {
+            EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch }) => {
+                self.check_new_leader(record, truth, node, epoch, out);
             }
-            ProtocolEvent::Decided { slot, entry } if truth.first_decided().is_none() => {
-                let Some(first) = truth.decision() else { return };
-                if let Some(ack_event) = first.acknowledged
+            EventKind::Noted(ProtocolEvent::Decided { slot, entry }) => {
+                // If the slot was committed before with another request, that request is
+                // overwritten.
+                let was_already_decided = truth.first_decided().is_none();
+                if was_already_decided
+                    && let Some(first) = truth.decision()
                     && first.entry.value != entry.value
                 {
-                    let instead = describe_entry(*entry);
-                    let how = format!("{who} committed {instead} in its place (log entry {slot})");
-                    self.report_loss(record, (first, ack_event), &how, out);
+                    let other = describe_entry(entry);
+                    let cause = format!("{node} committed {other} in its place (log entry {slot})");
+                    self.report_loss(record, first, &cause, out);
                 }
             }
             _ => {}
@@ -111,6 +73,55 @@ impl Oracle for Durable {
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl Durable {
+    /// Reports the acknowledged writes that the new leader of `epoch` lacks.
+    fn check_new_leader(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        leader: Address,
+        epoch: u64,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(member) = truth.member(leader) else { return };
+        let log = &member.log;
+        let committed = truth.logs();
+
+        // Check only the writes committed up to this leader's `epoch`. A node can win an old
+        // election late, and is not required to have entries from newer epochs.
+        let up_to = committed.acknowledged().min(committed.decided_up_to(epoch));
+        // Beyond the prefix that matches the committed log, find the acknowledged entries that the
+        // leader lacks or has in a different form.
+        let lost = committed.acknowledged_in(log.matching_prefix_len(), up_to).filter(
+            |(slot, decision)| log.get(*slot).is_none_or(|entry| entry.slot != decision.entry),
+        );
+        for (slot, decision) in lost.take(REPORTED_WRITES_MAX) {
+            let term = truth.epoch_word();
+            let cause =
+                format!("{leader}, the leader of {term} {epoch}, lacks it (log entry {slot})");
+            self.report_loss(record, decision, &cause, out);
+        }
+    }
+
+    /// Reports the loss of a committed entry, if it is an acknowledged write that has not been
+    /// reported yet.
+    fn report_loss(
+        &mut self,
+        record: &Record,
+        decision: &Decision,
+        cause: &str,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(ack_event) = decision.acknowledged else { return };
+        let Some((client, serial)) = request_for_key(decision.entry.value) else { return };
+        if self.lost.insert(decision.entry.value) {
+            let text = format!("write {client}#{serial} was acknowledged, but {cause}");
+            let subject = Subject::Call(client, serial);
+            out.push(KIND.raised(record, subject, &[ack_event, record.id], text));
+        }
     }
 }
 

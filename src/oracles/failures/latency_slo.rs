@@ -31,18 +31,27 @@ pub(crate) static PROPERTY: Property = Property {
     headline: None,
 };
 
+#[derive(Clone, Copy, Debug)]
+struct PendingRequest {
+    call: CallId,
+    op: Op,
+    sent_at: Instant,
+    /// The record at which the client sent the request.
+    event: EventId,
+}
+
 /// The latency SLO oracle. It tracks pending requests, so that it can report those that are
 /// overdue.
 #[derive(Clone, Debug)]
 struct LatencySlo {
-    within: Span,
-    /// The pending requests and their operations, oldest first.
-    pending_requests: VecDeque<(EventId, Instant, CallId, Op)>,
+    slo: Span,
+    /// The pending requests, oldest first.
+    pending: VecDeque<PendingRequest>,
 }
 
 impl LatencySlo {
     fn new(bounds: &Bounds) -> LatencySlo {
-        LatencySlo { within: bounds.on_time, pending_requests: VecDeque::new() }
+        LatencySlo { slo: bounds.on_time, pending: VecDeque::new() }
     }
 }
 
@@ -53,22 +62,30 @@ impl Oracle for LatencySlo {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         if let EventKind::Client(ClientReport::Called { call, op }) = record.what {
-            self.pending_requests.push_back((record.id, record.at, call, op));
+            self.pending.push_back(PendingRequest {
+                call,
+                op,
+                sent_at: record.at,
+                event: record.id,
+            });
         }
-        let Some(closed) = truth.history().just_completed() else { return };
-        if let Ok(place) =
-            self.pending_requests.binary_search_by_key(&closed.called, |(called, ..)| *called)
-        {
-            self.pending_requests.remove(place);
+
+        let Some(completed) = truth.history().just_completed() else { return };
+        // The request has ended, with or without a response. `pending` is sorted by record ID.
+        let position =
+            self.pending.binary_search_by_key(&completed.called, |request| request.event);
+        if let Ok(position) = position {
+            self.pending.remove(position);
         }
+
         let EventKind::Client(ClientReport::Returned { call, op, .. }) = record.what else {
             return;
         };
-        let took = record.at.since(closed.called_at);
-        if took > self.within {
-            let (client, serial) = closed.call;
-            let text = format!("request {call} ({op}) took {}", format_with_slo(took, self.within));
-            let evidence = [closed.called, record.id];
+        let latency = record.at.since(completed.called_at);
+        if latency > self.slo {
+            let (client, serial) = completed.call;
+            let text = format!("request {call} ({op}) took {}", format_with_slo(latency, self.slo));
+            let evidence = [completed.called, record.id];
             out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
         }
     }
@@ -77,15 +94,17 @@ impl Oracle for LatencySlo {
         Box::new(self.clone())
     }
 
+    /// Returns a finding for the oldest pending request, if it has waited for longer than the SLO.
     fn unended(&self, now: Instant) -> Option<Finding> {
-        let (called, since, call, op) = self.pending_requests.front()?;
-        let waited = now.since(*since);
-        (waited > self.within).then(|| {
-            let waited = format_with_slo(waited, self.within);
-            let text = format!("request {call} ({op}) has been pending for {waited}");
-            let subject = Subject::Call(call.client, call.serial);
-            KIND.finding(*since + self.within, *called, subject, &[*called], text)
-        })
+        let PendingRequest { call, op, sent_at, event } = *self.pending.front()?;
+        let waited = now.since(sent_at);
+        if waited <= self.slo {
+            return None;
+        }
+        let duration = format_with_slo(waited, self.slo);
+        let text = format!("request {call} ({op}) has been pending for {duration}");
+        let subject = Subject::Call(call.client, call.serial);
+        Some(KIND.finding(sent_at + self.slo, event, subject, &[event], text))
     }
 }
 

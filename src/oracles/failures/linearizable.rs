@@ -4,6 +4,9 @@
 //! The check is exact and incremental: it raises a finding at the first response that no
 //! linearization can explain. A timed-out operation may take effect at any time after its request,
 //! or never. A rejected write never takes effect.
+//!
+//! The algorithm is in `state::register_linearizability`, which treats one key as a register. This
+//! module feeds it the requests and responses, and describes the violations that it finds.
 
 use std::collections::BTreeSet;
 
@@ -12,12 +15,11 @@ use imbl::OrdMap;
 use crate::oracles::display_names::{FailureClass, Headline, Property};
 use crate::oracles::finding::request_for_key;
 use crate::oracles::state::register_linearizability::{
-    Cycle, FIRST_TIME, PENDING, Register, RegisterOp, Violation,
+    Cycle, FIRST_TIME, PENDING, Precedence, Register, RegisterOp, Violation,
 };
 use crate::oracles::{
     Finding, GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
-use crate::sim::collections::Sort;
 use crate::sim::event_and_timer_text::format_value;
 use crate::sim::{CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, Record};
 
@@ -27,12 +29,12 @@ pub static KIND: Kind = Kind {
     property: "linearizable",
     grade: Severity::Failure,
     says: "Every operation appears to take effect atomically between its request and its \
-           response (Herlihy and \
-           Wing 1990).",
+           response (Herlihy and Wing 1990).",
     hears: Subscriptions::CALLS,
     make: |_, _| Box::new(Linearizable::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "linearizability",
@@ -49,134 +51,17 @@ struct Linearizable {
     reported_keys: BTreeSet<u64>,
 }
 
-/// The completion of an operation, with the event at which it began.
+/// The response to a request.
 #[derive(Clone, Copy)]
-struct Completion {
-    key: u64,
-    began: EventId,
+struct Response {
+    /// The request's `CallId::key`.
+    request_id: u64,
+    op: Op,
+    outcome: Outcome,
+    /// The record at which the client sent the request.
+    request_event: EventId,
     at: Instant,
     event: EventId,
-}
-
-impl Linearizable {
-    fn register(&mut self, key: u64) -> &mut Register {
-        if !self.registers.contains_key(&key) {
-            self.registers.insert(key, Register::new());
-        }
-        self.registers.get_mut(&key).expect("it was put there")
-    }
-
-    fn record_invocation(&mut self, key: u64, event: EventId, op: Op) {
-        if let Op::Write { key: register, value } = op
-            && !self.reported_keys.contains(&register)
-        {
-            let invoked_at = FIRST_TIME + u64::from(event.0);
-            let write = RegisterOp { key, invoked_at, responded_at: PENDING, is_read: false };
-            self.register(register).write_began(value, write);
-        }
-    }
-
-    fn check_completion(
-        &mut self,
-        completion: Completion,
-        op: Op,
-        outcome: Outcome,
-    ) -> Option<Finding> {
-        let register = op.key();
-        if self.reported_keys.contains(&register) {
-            return None;
-        }
-        let responded_at = FIRST_TIME + u64::from(completion.event.0);
-        let invoked_at = FIRST_TIME + u64::from(completion.began.0);
-        let operation =
-            |is_read| RegisterOp { key: completion.key, invoked_at, responded_at, is_read };
-        let place = self.register(register);
-        let (value, result) = match (op, outcome) {
-            (Op::Write { value, .. }, Outcome::Written) => {
-                place.write_ended(value, responded_at);
-                return None;
-            }
-            (Op::Write { value, .. }, Outcome::Refused) => {
-                (Some(value), place.write_rejected(value, operation(false)))
-            }
-            (Op::Read { .. }, Outcome::Read(value)) => {
-                (value, place.read_ended(value, operation(true)))
-            }
-            _ => return None,
-        };
-        let wrong = result.err()?;
-        self.registers.remove(&register);
-        self.reported_keys.insert(register);
-        let value = value.map_or_else(String::new, format_value);
-        let (text, parties) = match wrong {
-            Violation::Unwritten => {
-                let (read, from) = (operation(true), format!("{value} from k{register}"));
-                let text =
-                    format!("{} read {from}, which no client had written", format_request_id(read));
-                (text, vec![read])
-            }
-            Violation::RejectedWriteRead(write, read) => {
-                let (who, writer) = (format_request_id(read), format_request_id(write));
-                let text = format!(
-                    "{who} read {value} from k{register}, but the write {writer} was rejected"
-                );
-                (text, vec![write, read])
-            }
-            Violation::Cycle(cycle) => (describe_conflict(register, &cycle), operations_in(&cycle)),
-        };
-        let evidence: Vec<EventId> = parties.into_iter().map(witness).collect();
-        Some(KIND.finding(completion.at, completion.event, Subject::Key(register), &evidence, text))
-    }
-}
-
-fn format_request_id(operation: RegisterOp) -> String {
-    request_for_key(operation.key)
-        .map_or_else(String::new, |(client, serial)| format!("{client}#{serial}"))
-}
-
-/// Returns the event that represents an operation in the evidence: its response, or its request if
-/// it is still open.
-fn witness(operation: RegisterOp) -> EventId {
-    let time = if operation.responded_at == PENDING {
-        operation.invoked_at
-    } else {
-        operation.responded_at
-    };
-    EventId((time - FIRST_TIME) as u32)
-}
-
-fn operations_in(cycle: &Cycle) -> Vec<RegisterOp> {
-    let all = [
-        cycle.first_before_second.0,
-        cycle.first_before_second.1,
-        cycle.second_before_first.0,
-        cycle.second_before_first.1,
-    ];
-    all.into_iter().filter(|operation| operation.key != 0).collect()
-}
-
-/// Explains in one sentence why two values cannot be ordered.
-fn describe_conflict(register: u64, cycle: &Cycle) -> String {
-    // If one of the two conflicting values is `None` (the key is unset), describe it first, because
-    // it can only be the key's initial state.
-    let (values, there, back) = match cycle.values {
-        (_, None) => ((None, cycle.values.0), cycle.second_before_first, cycle.first_before_second),
-        values => (values, cycle.first_before_second, cycle.second_before_first),
-    };
-    let [one, other] = [values.0, values.1].map(|it| it.map_or("nothing".to_owned(), format_value));
-    let (late, between) = (format_request_id(back.1), format_request_id(back.0));
-    let one_write = !back.0.is_read && back.0.key == there.1.key;
-    if back.1.is_read && (one_write || values.0.is_none()) {
-        let did = if back.0.is_read { "read" } else { "written" };
-        return format!(
-            "{late} read {one} from k{register}, but {between} had already {did} {other}"
-        );
-    }
-    let (early, since) = (format_request_id(there.0), format_request_id(there.1));
-    format!(
-        "k{register} has no valid order: {one} precedes {other} ({early} ended before {since} \
-         began), but {other} precedes {one} ({between} ended before {late} began)"
-    )
 }
 
 impl Oracle for Linearizable {
@@ -187,13 +72,21 @@ impl Oracle for Linearizable {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         match record.what {
             EventKind::Client(ClientReport::Called { call, op }) => {
-                self.record_invocation(call.key(), record.id, op);
+                self.record_request(call.key(), op, record.id);
             }
             EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
-                let Some(closed) = truth.history().just_completed() else { return };
-                let (key, began) = (call.key(), closed.called);
-                let completion = Completion { key, began, at: record.at, event: record.id };
-                out.extend(self.check_completion(completion, op, outcome).map(Signal::Raised));
+                let Some(request) = truth.history().just_completed() else { return };
+                let response = Response {
+                    request_id: call.key(),
+                    op,
+                    outcome,
+                    request_event: request.called,
+                    at: record.at,
+                    event: record.id,
+                };
+                if let Some(finding) = self.check_response(response) {
+                    out.push(Signal::Raised(finding));
+                }
             }
             _ => {}
         }
@@ -204,31 +97,215 @@ impl Oracle for Linearizable {
     }
 }
 
+/// The start or end of an operation in a history.
+struct Endpoint<'a> {
+    event: EventId,
+    is_end: bool,
+    operation: &'a Operation,
+}
+
 /// Checks a complete history, whose operations may be in any order.
 ///
 /// # Errors
 /// Returns a finding for the first response that no linearization can explain.
 pub fn check(history: &[Operation]) -> Result<(), Box<Finding>> {
-    let mut ends: Vec<(EventId, bool, &Operation)> = Vec::with_capacity(history.len() * 2);
+    // Replay the starts and ends of the operations in trace order, as `observe` would see them.
+    let mut endpoints = Vec::with_capacity(history.len() * 2);
     for operation in history {
-        ends.push((operation.called, false, operation));
-        ends.extend(operation.ended.map(|ended| (ended, true, operation)));
+        endpoints.push(Endpoint { event: operation.called, is_end: false, operation });
+        if let Some(event) = operation.ended {
+            endpoints.push(Endpoint { event, is_end: true, operation });
+        }
     }
-    ends.order_by_key(|(event, is_end, _)| (*event, *is_end));
+    endpoints.sort_by_key(|endpoint| (endpoint.event, endpoint.is_end));
+
     let mut oracle = Linearizable::default();
-    for (event, is_end, operation) in ends {
-        let (client, serial) = operation.call;
-        let key = CallId { client, serial, attempt: 1 }.key();
+    for Endpoint { event, is_end, operation } in endpoints {
+        let Operation { call: (client, serial), op, called: request_event, .. } = *operation;
+        // The key ignores the attempt, so any attempt number will do.
+        let request_id = CallId { client, serial, attempt: 1 }.key();
         if !is_end {
-            oracle.record_invocation(key, event, operation.op);
+            oracle.record_request(request_id, op, event);
         } else if let Some((at, outcome)) = operation.returned {
-            let completion = Completion { key, began: operation.called, at, event };
-            if let Some(finding) = oracle.check_completion(completion, operation.op, outcome) {
+            let response = Response { request_id, op, outcome, request_event, at, event };
+            if let Some(finding) = oracle.check_response(response) {
                 return Err(Box::new(finding));
             }
         }
     }
     Ok(())
+}
+
+impl Linearizable {
+    /// Records the start of a write. A read matters only once it has a response.
+    fn record_request(&mut self, request_id: u64, op: Op, event: EventId) {
+        if let Op::Write { key, value } = op
+            && !self.reported_keys.contains(&key)
+        {
+            let write = RegisterOp {
+                request_id,
+                invoked_at: logical_time(event),
+                responded_at: PENDING,
+                is_read: false,
+            };
+            self.register_mut(key).write_began(value, write);
+        }
+    }
+
+    /// Returns a finding if no linearization can explain `response`.
+    fn check_response(&mut self, response: Response) -> Option<Finding> {
+        let key = response.op.key();
+        if self.reported_keys.contains(&key) {
+            return None;
+        }
+
+        let operation = RegisterOp {
+            request_id: response.request_id,
+            invoked_at: logical_time(response.request_event),
+            responded_at: logical_time(response.event),
+            is_read: matches!(response.op, Op::Read { .. }),
+        };
+        let register = self.register_mut(key);
+        // An acknowledgement cannot reveal a violation. A read can, and so can the rejection of a
+        // write whose value has been read.
+        let (value, result) = match (response.op, response.outcome) {
+            (Op::Write { value, .. }, Outcome::Written) => {
+                register.write_ended(value, operation.responded_at);
+                return None;
+            }
+            (Op::Write { value, .. }, Outcome::Refused) => {
+                (Some(value), register.write_rejected(value, operation))
+            }
+            (Op::Read { .. }, Outcome::Read(value)) => {
+                (value, register.read_ended(value, operation))
+            }
+            // Other outcomes, such as "busy", leave open whether a write took effect.
+            _ => return None,
+        };
+        let Err(violation) = result else { return None };
+
+        // Report each key once, and stop checking it.
+        self.registers.remove(&key);
+        self.reported_keys.insert(key);
+        let text = describe_violation(&violation, key, value, operation);
+        let evidence = cited_events(&violation, operation);
+        Some(KIND.finding(response.at, response.event, Subject::Key(key), &evidence, text))
+    }
+
+    fn register_mut(&mut self, key: u64) -> &mut Register {
+        if !self.registers.contains_key(&key) {
+            self.registers.insert(key, Register::new());
+        }
+        self.registers.get_mut(&key).expect("it was put there")
+    }
+}
+
+/// Converts a record's ID to the logical time that a `Register` uses.
+fn logical_time(event: EventId) -> u64 {
+    FIRST_TIME + u64::from(event.0)
+}
+
+/// Returns the evidence for a violation that the response to `operation` revealed.
+fn cited_events(violation: &Violation, operation: RegisterOp) -> Vec<EventId> {
+    match violation {
+        Violation::Unwritten => vec![cited_event(operation)],
+        Violation::RejectedWriteRead(write, read) => vec![cited_event(*write), cited_event(*read)],
+        Violation::Cycle(cycle) => {
+            let Precedence { earlier: early_on_first, later: late_on_second } =
+                cycle.first_before_second;
+            let Precedence { earlier: early_on_second, later: late_on_first } =
+                cycle.second_before_first;
+            // The implicit write of a register's initial state has request ID 0, and no record.
+            [early_on_first, late_on_second, early_on_second, late_on_first]
+                .into_iter()
+                .filter(|op| op.request_id != 0)
+                .map(cited_event)
+                .collect()
+        }
+    }
+}
+
+/// Returns the event that represents an operation in the evidence: its response, or its request if
+/// it is still pending.
+fn cited_event(operation: RegisterOp) -> EventId {
+    let time = if operation.responded_at == PENDING {
+        operation.invoked_at
+    } else {
+        operation.responded_at
+    };
+    EventId((time - FIRST_TIME) as u32)
+}
+
+/// Describes a violation that the response to `operation`, which read or wrote `value`, revealed.
+fn describe_violation(
+    violation: &Violation,
+    key: u64,
+    value: Option<u64>,
+    operation: RegisterOp,
+) -> String {
+    let value = value.map_or_else(String::new, format_value);
+    match violation {
+        Violation::Unwritten => {
+            let reader = request_name(operation);
+            format!("{reader} read {value} from k{key}, which no client had written")
+        }
+        Violation::RejectedWriteRead(write, read) => {
+            let reader = request_name(*read);
+            let writer = request_name(*write);
+            format!("{reader} read {value} from k{key}, but the write {writer} was rejected")
+        }
+        Violation::Cycle(cycle) => describe_cycle(key, cycle),
+    }
+}
+
+/// Explains in one sentence why two values cannot be ordered: each must precede the other.
+fn describe_cycle(key: u64, cycle: &Cycle) -> String {
+    let mut old_value = cycle.first;
+    let mut new_value = cycle.second;
+    let mut old_before_new = cycle.first_before_second;
+    let mut new_before_old = cycle.second_before_first;
+    // If one of the two conflicting values is `None` (the key is unset), describe it first, because
+    // it can only be the key's initial state.
+    if new_value.is_none() {
+        std::mem::swap(&mut old_value, &mut new_value);
+        std::mem::swap(&mut old_before_new, &mut new_before_old);
+    }
+    let old = old_value.map_or("nothing".to_owned(), format_value);
+    let new = new_value.map_or("nothing".to_owned(), format_value);
+
+    // Four operations form the cycle. `a --> b` means that `a` ended before `b` began:
+    //
+    //     early_on_old --> late_on_new    so the old value precedes the new one
+    //     early_on_new --> late_on_old    so the new value precedes the old one
+    let Precedence { earlier: early_on_old, later: late_on_new } = old_before_new;
+    let Precedence { earlier: early_on_new, later: late_on_old } = new_before_old;
+
+    // Describe a plain stale read by the second line alone. That suffices if both operations on the
+    // new value are the same write, or if the old value is the initial state, which obviously comes
+    // first.
+    let is_one_write = !early_on_new.is_read && early_on_new.request_id == late_on_new.request_id;
+    if late_on_old.is_read && (is_one_write || old_value.is_none()) {
+        let verb = if early_on_new.is_read { "read" } else { "written" };
+        return format!(
+            "{} read {old} from k{key}, but {} had already {verb} {new}",
+            request_name(late_on_old),
+            request_name(early_on_new)
+        );
+    }
+    format!(
+        "k{key} has no valid order: {old} precedes {new} ({} ended before {} began), but {new} \
+         precedes {old} ({} ended before {} began)",
+        request_name(early_on_old),
+        request_name(late_on_new),
+        request_name(early_on_new),
+        request_name(late_on_old)
+    )
+}
+
+/// Returns the name of an operation's request, such as `c1#2`.
+fn request_name(operation: RegisterOp) -> String {
+    request_for_key(operation.request_id)
+        .map_or_else(String::new, |(client, serial)| format!("{client}#{serial}"))
 }
 
 #[cfg(test)]

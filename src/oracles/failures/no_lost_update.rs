@@ -1,22 +1,31 @@
 //! No lost update: an acknowledged write is overwritten only by later writes.
 //!
-//! In a store where the highest version wins, an acknowledged write can be lost in two ways. A
-//! write that completed before it began may have a higher version, so that no replica ever returns
-//! the newer write. Or every replica that stored the write may lose it, with no newer version to
-//! replace it.
+//! In a store where the highest version (timestamp) wins, an acknowledged write can be lost in
+//! three ways:
+//! - An earlier write has a higher version, so no replica returns the later one. This is checked at
+//!   the acknowledgement, in `check_acked_write`.
+//! - No replica ever stores the write. This is checked shortly after the acknowledgement, in
+//!   `report_unstored_writes`.
+//! - Every replica that stored the write loses it, with no newer version to replace it. This is
+//!   checked after each restart, in `report_lost_writes`.
 //!
-//! A retried write may get several versions. It is not lost while one of them survives.
+//! Each attempt of a retried write may get its own version. The write is not lost while one of them
+//! *survives*: some replica stores that version of the key, or a higher one.
+
+use std::cmp::Ordering;
 
 use imbl::{OrdMap, Vector};
 use smallvec::SmallVec;
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
+use crate::oracles::finding_facts::Request;
 use crate::oracles::{
     GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
 use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent, Record, Span,
+    StoredVersion,
 };
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -29,6 +38,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(NoLostUpdate::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no lost update",
@@ -44,177 +54,45 @@ const REPORTED_KEYS_MAX: usize = 8;
 /// How long after its acknowledgement a write may still be on its way to the replicas.
 const IN_FLIGHT_MAX: Span = Span::millis(100);
 
+/// A timestamp and the address that assigned it. The highest version wins.
 type Version = (u64, Address);
 
-/// The highest-versioned write to one key, among those acknowledged by time `at`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The highest-versioned write to one key, among those acknowledged by time `as_of`.
+#[derive(Clone, Copy, Debug)]
 struct AckedWrite {
-    at: Instant,
-    version: Version,
-    event: EventId,
-    call: (Address, u32),
-    called_at: Instant,
+    as_of: Instant,
+    request: Request,
     value: u64,
+    version: Version,
+    began_at: Instant,
+    ack_event: EventId,
 }
 
-/// An acknowledged write that no replica had stored at the time of its acknowledgement. `earlier`
-/// is the older write that the replicas still held.
+/// An acknowledged write that no replica had stored at the time of its acknowledgement.
 #[derive(Clone, Copy, Debug)]
 struct UnstoredWrite {
+    request: Request,
     value: u64,
-    call: (Address, u32),
+    /// The older write that the replicas still held.
     earlier: AckedWrite,
-    invocation_event: EventId,
-    acknowledged: (Instant, EventId),
+    request_event: EventId,
+    acked_at: Instant,
+    ack_event: EventId,
 }
 
-/// Tracks the versions of each value, the acknowledged writes of each key, and each replica's
-/// contents.
+/// Tracks the acknowledged writes and the contents of each replica.
 #[derive(Clone, Debug, Default)]
 struct NoLostUpdate {
+    /// The versions under which each value has been stored. A value identifies its write.
     versions: OrdMap<u64, SmallVec<[Version; 1]>>,
+    /// For each key, the highest-versioned write as of each acknowledgement, oldest first.
     acked: OrdMap<u64, Vector<AckedWrite>>,
-    stored: SmallMap<Address, OrdMap<u64, Version>>,
+    /// For each replica, the version that it stores of each key.
+    replicas: SmallMap<Address, OrdMap<u64, Version>>,
     /// The keys whose newest acknowledged write is lost, each with that write's request ID.
-    lost: OrdMap<u64, (Address, u32)>,
+    lost: OrdMap<u64, Request>,
     /// The acknowledged writes that no replica has stored yet, oldest first.
     unstored: Vector<UnstoredWrite>,
-}
-
-impl NoLostUpdate {
-    /// Returns the highest-versioned write to `key` that was acknowledged before `instant`.
-    fn highest_before(&self, key: u64, instant: Instant) -> Option<AckedWrite> {
-        let acked = self.acked.get(&key)?;
-        let (mut low, mut high) = (0, acked.len());
-        while low < high {
-            let middle = usize::midpoint(low, high);
-            if acked[middle].at < instant {
-                low = middle + 1;
-            } else {
-                high = middle;
-            }
-        }
-        acked.get(low.checked_sub(1)?).copied()
-    }
-
-    /// Returns the highest version of `value` that a replica stores, or has replaced.
-    fn surviving_version(&self, key: u64, value: u64) -> Option<Version> {
-        let newest = *self.stored.values().filter_map(|held| held.get(&key)).max()?;
-        self.versions.get(&value)?.iter().copied().filter(|version| *version <= newest).max()
-    }
-
-    /// If the highest version of a key's newest write is gone, judges that write by the version of
-    /// another attempt. The response does not say which version it acknowledges.
-    fn fall_back_to_surviving_versions(&mut self) {
-        let fall_back = |(key, acked): (&u64, &Vector<AckedWrite>)| {
-            let last = acked.last()?;
-            let version = self.surviving_version(*key, last.value)?;
-            let earlier = self.highest_before(*key, last.called_at);
-            let beats_earlier = earlier.is_none_or(|earlier| earlier.version < version);
-            (version < last.version && beats_earlier).then_some((*key, last.call, version))
-        };
-        let changes: Vec<_> = self.acked.iter().filter_map(fall_back).collect();
-        for (key, call, version) in changes {
-            let Some(acked) = self.acked.get_mut(&key) else { continue };
-            for write in acked.iter_mut().filter(|write| write.call == call) {
-                write.version = version;
-            }
-        }
-    }
-
-    fn record_acked_write(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let Some(closed) = truth.history().just_completed() else { return };
-        let Op::Write { key, value } = closed.op else { return };
-        let (client, serial) = closed.call;
-        let highest = self.versions.get(&value).and_then(|all| all.iter().copied().max());
-        let Some(version) = self.surviving_version(key, value).or(highest) else {
-            return self.watch_unstored_write((key, value), closed, record);
-        };
-        if let Some(earlier) = self.highest_before(key, closed.called_at)
-            && earlier.version > version
-        {
-            let (by, number) = earlier.call;
-            let text = format!(
-                "write {client}#{serial} was acknowledged, but is lost: the older write \
-                 {by}#{number} has a higher timestamp"
-            );
-            let evidence = [earlier.event, closed.called, record.id];
-            out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
-        }
-        let call = closed.call;
-        let called_at = closed.called_at;
-        let acked = AckedWrite { at: record.at, version, event: record.id, call, called_at, value };
-        let all = self.acked.entry(key).or_default();
-        let highest = all.last().copied().filter(|last| last.version > version);
-        all.push_back(highest.map_or(acked, |highest| AckedWrite { at: record.at, ..highest }));
-    }
-
-    /// Starts tracking an acknowledged write that no replica has stored yet, unless a later write
-    /// may have replaced it.
-    fn watch_unstored_write(
-        &mut self,
-        (key, value): (u64, u64),
-        closed: &Operation,
-        record: &Record,
-    ) {
-        let Some(earlier) = self.highest_before(key, closed.called_at) else { return };
-        let held = self.stored.values().filter_map(|held| held.get(&key));
-        if held.max().is_some_and(|newest| *newest <= earlier.version) {
-            let (call, invocation_event, acknowledged) =
-                (closed.call, closed.called, (record.at, record.id));
-            self.unstored.push_back(UnstoredWrite {
-                value,
-                call,
-                earlier,
-                invocation_event,
-                acknowledged,
-            });
-        }
-    }
-
-    /// Reports as lost the acknowledged writes that no replica has stored within `IN_FLIGHT_MAX`.
-    fn report_unstored_writes(&mut self, record: &Record, out: &mut Vec<Signal>) {
-        while let Some(write) = self.unstored.front().copied()
-            && record.at.since(write.acknowledged.0) >= IN_FLIGHT_MAX
-        {
-            self.unstored.pop_front();
-            if self.versions.contains_key(&write.value) {
-                continue;
-            }
-            let ((client, serial), (by, number)) = (write.call, write.earlier.call);
-            let text = format!(
-                "write {client}#{serial} was acknowledged, but no replica stored it: all keep the \
-                 older write {by}#{number}"
-            );
-            let evidence = [write.earlier.event, write.invocation_event, write.acknowledged.1];
-            out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
-        }
-    }
-
-    /// Reports the writes that no replica stores any more. Called once a restarted node's contents
-    /// are known.
-    fn report_lost_writes(&mut self, record: &Record, out: &mut Vec<Signal>) {
-        let holds = |held: &OrdMap<u64, Version>, key: u64, version: Version| {
-            held.get(&key).is_some_and(|held| *held >= version)
-        };
-        let newest = self.acked.iter().filter_map(|(key, acked)| Some((*key, *acked.last()?)));
-        let gone: Vec<(u64, AckedWrite)> = newest
-            .filter(|(key, acked)| {
-                let kept = self.stored.values().any(|held| holds(held, *key, acked.version));
-                !kept && self.lost.get(key) != Some(&acked.call)
-            })
-            .take(REPORTED_KEYS_MAX)
-            .collect();
-        for (key, acked) in gone {
-            self.lost.insert(key, acked.call);
-            let (client, serial) = acked.call;
-            let text = format!(
-                "write {client}#{serial} was acknowledged, but no replica has its value of k{key}"
-            );
-            let subject = Subject::Call(client, serial);
-            out.push(KIND.raised(record, subject, &[acked.event, record.id], text));
-        }
-    }
 }
 
 impl Oracle for NoLostUpdate {
@@ -224,27 +102,31 @@ impl Oracle for NoLostUpdate {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         self.report_unstored_writes(record, out);
+
         match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Holds(held)), Some(who)) => {
-                let versions = self.versions.entry(held.value).or_default();
-                if !versions.contains(&held.version) {
-                    versions.push(held.version);
-                }
-                self.stored.entry(who).or_default().insert(held.key, held.version);
+            (EventKind::Noted(ProtocolEvent::Holds(stored)), Some(node)) => {
+                self.record_stored_version(node, stored);
             }
-            (EventKind::Noted(ProtocolEvent::Found(copies)), Some(who)) => {
-                let found = copies.iter().map(|copy| (copy.key, copy.version)).collect();
-                self.stored.insert(who, found);
+            // A restarted replica lists all that it has recovered, which replaces what it stored.
+            (EventKind::Noted(ProtocolEvent::Found(recovered)), Some(node)) => {
+                let contents =
+                    recovered.iter().map(|stored| (stored.key, stored.version)).collect();
+                self.replicas.insert(node, contents);
             }
             (EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. }), _) => {
-                self.record_acked_write(record, truth, out);
+                if let Some(write) = truth.history().just_completed() {
+                    self.check_acked_write(record, write, out);
+                }
             }
             _ => {}
         }
-        if let Some(reborn) = truth.just_restarted() {
-            let found = matches!(record.what, EventKind::Noted(ProtocolEvent::Found(_)));
-            if !(found && record.who == Some(reborn)) {
-                self.stored.remove(&reborn);
+
+        if let Some(restarted) = truth.just_restarted() {
+            // A replica that restarts without listing its contents has lost them all.
+            let has_recovered_data = record.who == Some(restarted)
+                && matches!(record.what, EventKind::Noted(ProtocolEvent::Found(_)));
+            if !has_recovered_data {
+                self.replicas.remove(&restarted);
             }
             self.fall_back_to_surviving_versions();
             self.report_lost_writes(record, out);
@@ -253,6 +135,172 @@ impl Oracle for NoLostUpdate {
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl NoLostUpdate {
+    /// Reports as lost the acknowledged writes that no replica has stored within `IN_FLIGHT_MAX`.
+    fn report_unstored_writes(&mut self, record: &Record, out: &mut Vec<Signal>) {
+        while let Some(write) = self.unstored.front().copied()
+            && record.at.since(write.acked_at) >= IN_FLIGHT_MAX
+        {
+            self.unstored.pop_front();
+            if self.versions.contains_key(&write.value) {
+                continue;
+            }
+            let (client, serial) = write.request;
+            let (earlier_client, earlier_serial) = write.earlier.request;
+            let text = format!(
+                "write {client}#{serial} was acknowledged, but no replica stored it: all keep the \
+                 older write {earlier_client}#{earlier_serial}"
+            );
+            let evidence = [write.earlier.ack_event, write.request_event, write.ack_event];
+            out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
+        }
+    }
+
+    fn record_stored_version(&mut self, node: Address, stored: &StoredVersion) {
+        let versions = self.versions.entry(stored.value).or_default();
+        if !versions.contains(&stored.version) {
+            versions.push(stored.version);
+        }
+        self.replicas.entry(node).or_default().insert(stored.key, stored.version);
+    }
+
+    /// Records a write that has just been acknowledged. Reports it as lost if a write that
+    /// completed before it began has a higher version.
+    fn check_acked_write(&mut self, record: &Record, write: &Operation, out: &mut Vec<Signal>) {
+        let Op::Write { key, value } = write.op else { return };
+        // Judge the write by its highest surviving version, or else by the highest that it ever
+        // had. If it has none, no replica has stored it yet.
+        let highest_version = self.versions.get(&value).and_then(|all| all.iter().copied().max());
+        let Some(version) = self.surviving_version(key, value).or(highest_version) else {
+            self.watch_unstored_write(record, write, key, value);
+            return;
+        };
+
+        if let Some(earlier) = self.highest_before(key, write.called_at)
+            && earlier.version > version
+        {
+            let (client, serial) = write.call;
+            let (earlier_client, earlier_serial) = earlier.request;
+            let text = format!(
+                "write {client}#{serial} was acknowledged, but is lost: the older write \
+                 {earlier_client}#{earlier_serial} has a higher timestamp"
+            );
+            let evidence = [earlier.ack_event, write.called, record.id];
+            out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
+        }
+
+        // Extend the key's history with whichever now wins: this write, or the previous winner.
+        let history = self.acked.entry(key).or_default();
+        let highest = match history.last() {
+            Some(&previous) if previous.version > version => {
+                AckedWrite { as_of: record.at, ..previous }
+            }
+            _ => AckedWrite {
+                as_of: record.at,
+                request: write.call,
+                value,
+                version,
+                began_at: write.called_at,
+                ack_event: record.id,
+            },
+        };
+        history.push_back(highest);
+    }
+
+    /// Starts tracking an acknowledged write that no replica has stored yet, unless a later write
+    /// may have replaced it.
+    fn watch_unstored_write(&mut self, record: &Record, write: &Operation, key: u64, value: u64) {
+        let Some(earlier) = self.highest_before(key, write.called_at) else { return };
+        if self.newest_stored_version(key).is_some_and(|newest| newest <= earlier.version) {
+            self.unstored.push_back(UnstoredWrite {
+                request: write.call,
+                value,
+                earlier,
+                request_event: write.called,
+                acked_at: record.at,
+                ack_event: record.id,
+            });
+        }
+    }
+
+    /// For each key's newest write whose recorded version is gone, records a surviving version from
+    /// another attempt of that write. The client's response does not say which attempt it
+    /// acknowledges, so any of them may count.
+    fn fall_back_to_surviving_versions(&mut self) {
+        let mut fallbacks = Vec::new();
+        for (key, write) in self.newest_writes() {
+            if let Some(version) = self.fallback_version(key, &write) {
+                fallbacks.push((key, write.request, version));
+            }
+        }
+        for (key, request, version) in fallbacks {
+            let Some(history) = self.acked.get_mut(&key) else { continue };
+            for write in history.iter_mut().filter(|write| write.request == request) {
+                write.version = version;
+            }
+        }
+    }
+
+    /// Returns a lower version of `write` that has survived, provided that it still wins against
+    /// the writes that completed before `write` began.
+    fn fallback_version(&self, key: u64, write: &AckedWrite) -> Option<Version> {
+        let version = self.surviving_version(key, write.value)?;
+        let earlier = self.highest_before(key, write.began_at);
+        let beats_earlier = earlier.is_none_or(|earlier| earlier.version < version);
+        (version < write.version && beats_earlier).then_some(version)
+    }
+
+    /// Reports the writes that no replica stores any more. Called once a restarted node's contents
+    /// are known.
+    fn report_lost_writes(&mut self, record: &Record, out: &mut Vec<Signal>) {
+        let newly_lost: Vec<(u64, AckedWrite)> = self
+            .newest_writes()
+            .filter(|(key, write)| {
+                let is_gone =
+                    self.newest_stored_version(*key).is_none_or(|newest| newest < write.version);
+                is_gone && self.lost.get(key) != Some(&write.request)
+            })
+            .take(REPORTED_KEYS_MAX)
+            .collect();
+
+        for (key, write) in newly_lost {
+            self.lost.insert(key, write.request);
+            let (client, serial) = write.request;
+            let text = format!(
+                "write {client}#{serial} was acknowledged, but no replica has its value of k{key}"
+            );
+            let subject = Subject::Call(client, serial);
+            out.push(KIND.raised(record, subject, &[write.ack_event, record.id], text));
+        }
+    }
+
+    /// Iterates over the keys, each with its highest-versioned acknowledged write.
+    fn newest_writes(&self) -> impl Iterator<Item = (u64, AckedWrite)> {
+        self.acked.iter().filter_map(|(key, history)| Some((*key, *history.last()?)))
+    }
+
+    /// Returns the highest-versioned write to `key` that was acknowledged before `instant`.
+    fn highest_before(&self, key: u64, instant: Instant) -> Option<AckedWrite> {
+        let history = self.acked.get(&key)?;
+        // The comparison never returns `Equal`, so the search ends just after the earlier writes.
+        let (Ok(end) | Err(end)) = history.binary_search_by(|write| {
+            if write.as_of < instant { Ordering::Less } else { Ordering::Greater }
+        });
+        history.get(end.checked_sub(1)?).copied()
+    }
+
+    /// Returns the highest version of `value` that a replica stores, or has replaced.
+    fn surviving_version(&self, key: u64, value: u64) -> Option<Version> {
+        let newest = self.newest_stored_version(key)?;
+        self.versions.get(&value)?.iter().copied().filter(|version| *version <= newest).max()
+    }
+
+    /// Returns the highest version of `key` that any replica stores.
+    fn newest_stored_version(&self, key: u64) -> Option<Version> {
+        self.replicas.values().filter_map(|contents| contents.get(&key)).max().copied()
     }
 }
 

@@ -4,16 +4,19 @@
 //! primary cannot know which those are, but the client history can: every write has a unique value,
 //! so the primary's initial state identifies the last write that it has for each key.
 //!
-//! A primary can finish its catch-up after it has been replaced. That is no failover: it cannot have
-//! the writes of later epochs, and its successor has already been checked for the earlier ones.
+//! A new primary reports its initial state when it has caught up, which can be after it has been
+//! replaced. That is not a failover: it cannot have the writes of later epochs, and its successor
+//! has already been checked for the earlier ones.
+//!
+//! An *epoch* is one primary's tenure. A lock server grants the epochs in increasing order.
 
 use imbl::{OrdMap, Vector};
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
+use crate::oracles::finding_facts::Request;
 use crate::oracles::{
     GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
-use crate::sim::collections::Sort;
 use crate::sim::{
     Address, ClientReport, DecisionKind, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent,
     Record, Role, StoredVersion,
@@ -32,6 +35,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(NoLostWrite::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "no lost write",
@@ -55,43 +59,9 @@ const ACKED_MAX: usize = 262_144;
 struct NoLostWrite {
     acked: OrdMap<u64, Vector<Operation>>,
     /// When each write that took effect more than once did so for the last time.
-    repeated_at: OrdMap<(Address, u32), Instant>,
+    repeated_at: OrdMap<Request, Instant>,
     /// The highest epoch whose primary has finished its catch-up.
     latest_epoch: u64,
-}
-
-impl NoLostWrite {
-    /// Removes and returns the acknowledged writes that a new primary has lost. `stored` holds the
-    /// primary's value for each key.
-    ///
-    /// A write is lost only if it began after the write of the stored value had completed. A
-    /// concurrent write may legitimately have been overwritten. Without deduplication, a retry can
-    /// also overwrite later writes, which is not the failover's doing.
-    fn take_lost_writes(&mut self, stored: &[StoredVersion]) -> Vec<Operation> {
-        let mut lost = Vec::new();
-        let keys: Vec<u64> = self.acked.keys().copied().collect();
-        for key in keys {
-            let Some(acked) = self.acked.get_mut(&key) else { continue };
-            let held = stored.iter().find(|copy| copy.key == key).map(|copy| copy.value);
-            let wrote = |call: &Operation| match call.op {
-                Op::Write { value, .. } => Some(value),
-                Op::Read { .. } => None,
-            };
-            let last = acked.iter().rposition(|call| held.is_some() && wrote(call) == held);
-            if held.is_some() && last.is_none() {
-                continue; // That write is not acknowledged yet, and may be the newest.
-            }
-            let since = last.and_then(|last| {
-                let Operation { call, returned, .. } = acked[last];
-                returned.map(|(at, _)| at).max(self.repeated_at.get(&call).copied())
-            });
-            let is_later = |call: &Operation| since.is_none_or(|since| call.called_at > since);
-            lost.extend(acked.iter().copied().filter(is_later));
-            acked.retain(|call| !is_later(call));
-        }
-        lost.order_by_key(|call| call.ended);
-        lost
-    }
 }
 
 impl Oracle for NoLostWrite {
@@ -100,34 +70,29 @@ impl Oracle for NoLostWrite {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        match (&record.what, record.who) {
-            (EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. }), _) => {
-                let Some(closed) = truth.history().just_completed() else { return };
-                let acked = self.acked.entry(closed.op.key()).or_default();
-                if acked.len() == ACKED_MAX {
-                    acked.pop_front();
-                }
-                acked.push_back(*closed);
-            }
-            (EventKind::Noted(ProtocolEvent::Found(stored)), Some(who)) => {
-                let epoch = truth.member(who).map_or(0, |member| member.epoch);
-                if epoch >= self.latest_epoch {
-                    self.latest_epoch = epoch;
-                    let lost = self.take_lost_writes(stored);
-                    out.extend(report_loss(who, &lost, record));
+        // Record when a retry makes a write take effect again. `take_lost_writes` needs the time.
+        if let Some((_, decision)) = record.decision()
+            && decision.kind == DecisionKind::AppliesAgain
+            && let Some(request) = decision.request
+        {
+            self.repeated_at.insert(request, record.at);
+        }
+
+        match &record.what {
+            EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. }) => {
+                if let Some(write) = truth.history().just_completed() {
+                    self.record_acked_write(*write);
                 }
             }
-            // A lock server that has lost its disk grants the same epochs again.
-            (EventKind::Noted(ProtocolEvent::Role { role: Role::Member, epoch }), _) => {
+            EventKind::Noted(ProtocolEvent::Found(initial_state)) => {
+                self.check_new_primary(record, truth, initial_state, out);
+            }
+            // The lock server (role `Member`) reports its epoch. If it has lost its disk, it grants
+            // old epochs again. Lower `latest_epoch`, so that those primaries are checked too.
+            EventKind::Noted(ProtocolEvent::Role { role: Role::Member, epoch }) => {
                 self.latest_epoch = self.latest_epoch.min(*epoch);
             }
-            _ => {
-                if let Some((_, decision)) = record.decision()
-                    && decision.kind == DecisionKind::AppliesAgain
-                {
-                    self.repeated_at.extend(decision.request.map(|call| (call, record.at)));
-                }
-            }
+            _ => {}
         }
     }
 
@@ -136,23 +101,95 @@ impl Oracle for NoLostWrite {
     }
 }
 
-fn report_loss(who: Address, lost: &[Operation], record: &Record) -> Option<Signal> {
-    let (first, last) = (lost.first()?, lost.last()?);
-    let name = |call: &Operation| format!("{}#{}", call.call.0, call.call.1);
-    let text = match lost.len() {
-        1 => format!("1 acknowledged write is lost: {who} took over without {}", name(first)),
-        many => {
-            let (first, last) = (name(first), name(last));
-            format!(
-                "{many} acknowledged writes are lost: {who} took over without them, from \
-                 {first} to {last}"
-            )
+impl NoLostWrite {
+    fn record_acked_write(&mut self, write: Operation) {
+        let writes = self.acked.entry(write.op.key()).or_default();
+        if writes.len() == ACKED_MAX {
+            writes.pop_front();
         }
+        writes.push_back(write);
+    }
+
+    /// Raises a finding if the initial state of a new primary lacks acknowledged writes.
+    fn check_new_primary(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        initial_state: &[StoredVersion],
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(primary) = record.who else { return };
+        let epoch = truth.member(primary).map_or(0, |member| member.epoch);
+        // Skip a primary that was replaced before it had caught up.
+        if epoch < self.latest_epoch {
+            return;
+        }
+        self.latest_epoch = epoch;
+
+        let mut lost = Vec::new();
+        let keys: Vec<u64> = self.acked.keys().copied().collect();
+        for key in keys {
+            let stored = initial_state.iter().find(|stored| stored.key == key);
+            lost.extend(self.take_lost_writes(key, stored.map(|stored| stored.value)));
+        }
+        lost.sort_by_key(|write| write.ended);
+
+        if let Some(signal) = loss_signal(record, primary, &lost) {
+            out.push(signal);
+        }
+    }
+
+    /// Removes and returns the acknowledged writes to `key` that are lost if the new primary has
+    /// `stored_value` for it.
+    ///
+    /// A write is lost only if it began after the write of the stored value had completed. A
+    /// concurrent write may legitimately have been overwritten. Without deduplication, a retry can
+    /// also overwrite later writes, and the failover is not to blame for those.
+    fn take_lost_writes(&mut self, key: u64, stored_value: Option<u64>) -> Vec<Operation> {
+        let Some(writes) = self.acked.get_mut(&key) else { return Vec::new() };
+
+        // The time until which the stored value may have overwritten others. If there is no stored
+        // value, all writes are lost.
+        let mut cutoff = None;
+        if let Some(value) = stored_value {
+            let stored_write = writes.iter().rfind(|write| write.op == Op::Write { key, value });
+            let Some(stored_write) = stored_write else {
+                // That write is not acknowledged yet, and may be the newest.
+                return Vec::new();
+            };
+            let acked_at = stored_write.returned.map(|(at, _)| at);
+            // Take the later of the acknowledgement and the last repetition, if there was one.
+            cutoff = acked_at.max(self.repeated_at.get(&stored_write.call).copied());
+        }
+
+        let is_lost = |write: &Operation| cutoff.is_none_or(|cutoff| write.called_at > cutoff);
+        let lost = writes.iter().copied().filter(is_lost).collect();
+        writes.retain(|write| !is_lost(write));
+        lost
+    }
+}
+
+/// Returns one signal for all the writes that `primary` has lost, or `None` if there are none.
+fn loss_signal(record: &Record, primary: Address, lost: &[Operation]) -> Option<Signal> {
+    let first = request_subject(lost.first()?);
+    let last = request_subject(lost.last()?);
+    let text = match lost.len() {
+        1 => format!("1 acknowledged write is lost: {primary} took over without {first}"),
+        count => format!(
+            "{count} acknowledged writes are lost: {primary} took over without them, from {first} \
+             to {last}"
+        ),
     };
-    let acked = lost.iter().take(CITED_WRITES_MAX).map(Operation::witness);
-    let evidence: Vec<EventId> = acked.chain([record.id]).collect();
-    let (client, serial) = first.call;
-    Some(KIND.raised(record, Subject::Call(client, serial), &evidence, text))
+    let mut evidence: Vec<EventId> =
+        lost.iter().take(CITED_WRITES_MAX).map(Operation::witness).collect();
+    evidence.push(record.id);
+    Some(KIND.raised(record, first, &evidence, text))
+}
+
+/// Returns a write's request as a subject, which is displayed as `c1#2`.
+fn request_subject(write: &Operation) -> Subject {
+    let (client, serial) = write.call;
+    Subject::Call(client, serial)
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Order delivery: an order that the commander acknowledges reaches a loyal lieutenant.
 //!
 //! The Byzantine generals algorithms assume a synchronous network, so the commander acknowledges an
-//! order when its rounds end, without hearing from any lieutenant. If its messages are lost, IC1
-//! and IC2 still hold, because no lieutenant decides anything.
+//! order when its rounds end, without a response from any lieutenant. If its messages are lost,
+//! agreement (IC1) and validity (IC2) still hold, because no lieutenant decides anything.
 //!
 //! A lieutenant that decides on an order has received it; IC2 checks what it decided. Like IC2,
 //! this property makes no claim about a Byzantine commander, whose reports oracles do not receive.
@@ -12,8 +12,9 @@ use std::collections::BTreeSet;
 use imbl::{OrdMap, OrdSet};
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
-use crate::oracles::errors::generals_ic1::decision;
+use crate::oracles::errors::generals_ic1::OrderDecision;
 use crate::oracles::finding::request_for_key;
+use crate::oracles::finding_facts::Request;
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
@@ -28,6 +29,7 @@ pub(crate) static KIND: Kind = Kind {
     make: |bounds, _| Box::new(OrderDelivery::new(bounds)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "order delivery",
@@ -41,56 +43,100 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Copy, Debug)]
 struct Order {
     /// The client request that the order carries.
-    request: (Address, u32),
+    request: Request,
     issued_at: Instant,
-    issued: EventId,
+    issue_event: EventId,
 }
 
 impl Order {
     fn subject(self) -> Subject {
-        Subject::Call(self.request.0, self.request.1)
+        let (client, serial) = self.request;
+        Subject::Call(client, serial)
     }
 }
 
 /// An undelivered order whose client has been told that it succeeded.
 #[derive(Clone, Copy, Debug)]
-struct Acknowledged {
+struct AckedOrder {
     order: Order,
-    at: Instant,
-    response: EventId,
+    acked_at: Instant,
+    ack_event: EventId,
     /// The time from which the order counts as lost.
-    due: Instant,
+    deadline: Instant,
 }
 
-impl Acknowledged {
-    fn finding(self, slot: u64, now: Instant, event: EventId) -> Finding {
-        let (subject, at) = (self.order.subject(), self.at);
+impl AckedOrder {
+    /// Returns the finding that this order, whose sequence number is `number`, is lost.
+    fn finding(self, number: u64, now: Instant, event: EventId) -> Finding {
+        let subject = self.order.subject();
         let text = format!(
-            "order {slot} ({subject}) was acknowledged at {at}, but has reached no loyal lieutenant"
+            "order {number} ({subject}) was acknowledged at {}, but has reached no loyal \
+             lieutenant",
+            self.acked_at
         );
-        KIND.finding(now, event, subject, &[self.order.issued, self.response], text)
+        KIND.finding(now, event, subject, &[self.order.issue_event, self.ack_event], text)
     }
 }
 
-/// Tracks the undelivered orders by their sequence numbers.
+/// Tracks the undelivered orders by their sequence numbers. An order moves from `issued` to
+/// `acknowledged`, and to `reported` when its deadline passes. It is removed when it is delivered.
 #[derive(Clone, Debug)]
 struct OrderDelivery {
-    lag: Span,
+    lag_bound: Span,
     issued: OrdMap<u64, Order>,
-    acknowledged: OrdMap<u64, Acknowledged>,
+    acknowledged: OrdMap<u64, AckedOrder>,
     reported: OrdMap<u64, Order>,
-    /// The open requests that have reached a lieutenant. A retry gets a new order number.
-    delivered: OrdSet<(Address, u32)>,
+    /// The pending requests that have reached a lieutenant. A retry gets a new order number.
+    delivered: OrdSet<Request>,
     /// The node that has issued orders. The ground truth does not know its role while it is down.
     commander: Option<Address>,
     byzantine: BTreeSet<Address>,
     has_loyal_lieutenant: bool,
 }
 
+impl Oracle for OrderDelivery {
+    fn kind(&self) -> &'static Kind {
+        &KIND
+    }
+
+    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        let traitors = newly_byzantine(record);
+        if !traitors.is_empty() {
+            self.add_traitors(truth, traitors);
+        }
+
+        if let Some(decision) = OrderDecision::by_commander(record, truth) {
+            self.issue(record, decision);
+        }
+        if let Some(decision) = OrderDecision::by_lieutenant(record, truth) {
+            self.deliver(record, decision.number, out);
+        }
+        if let EventKind::Client(ClientReport::Returned { call, outcome, .. }) = record.what
+            && outcome == Outcome::Written
+        {
+            self.acknowledge(record, (call.client, call.serial));
+        }
+
+        while let Some((number, lost)) = self.oldest_overdue(record.at) {
+            self.acknowledged.remove(&number);
+            self.reported.insert(number, lost.order);
+            out.push(Signal::Raised(lost.finding(number, record.at, record.id)));
+        }
+    }
+
+    fn fork(&self) -> Box<dyn Oracle> {
+        Box::new(self.clone())
+    }
+
+    fn unended(&self, now: Instant) -> Option<Finding> {
+        self.oldest_overdue(now).map(|(number, lost)| lost.finding(number, now, lost.ack_event))
+    }
+}
+
 impl OrderDelivery {
     fn new(bounds: &Bounds) -> OrderDelivery {
         OrderDelivery {
-            lag: bounds.lag,
+            lag_bound: bounds.lag,
             issued: OrdMap::new(),
             acknowledged: OrdMap::new(),
             reported: OrdMap::new(),
@@ -101,88 +147,81 @@ impl OrderDelivery {
         }
     }
 
-    fn acknowledge(&mut self, record: &Record, request: (Address, u32)) {
+    fn add_traitors(&mut self, truth: &GroundTruth, traitors: &[Address]) {
+        self.byzantine.extend(traitors);
+        if self.commander.is_some_and(|commander| traitors.contains(&commander)) {
+            // A Byzantine commander may withhold the orders that it has not yet sent, so stop
+            // tracking the unacknowledged ones.
+            self.issued.clear();
+        }
+        self.has_loyal_lieutenant = truth.members().any(|(node, member)| {
+            let is_commander = Some(node) == self.commander || member.role == Role::Coordinator;
+            !is_commander && !self.byzantine.contains(&node)
+        });
+    }
+
+    /// Records an order that the commander has issued, if it carries a client request.
+    fn issue(&mut self, record: &Record, decision: OrderDecision) {
+        let Some(request) = request_for_key(decision.order.value) else { return };
+        self.commander = Some(decision.general);
+        let order = Order { request, issued_at: record.at, issue_event: record.id };
+        self.issued.insert(decision.number, order);
+        // A commander that lost its disk reuses numbers. Forget a lost order with this number, so
+        // that delivering the new order does not clear the old one's finding.
+        self.reported.remove(&decision.number);
+    }
+
+    /// Records that an order has reached a lieutenant, and clears its finding if it has one.
+    fn deliver(&mut self, record: &Record, number: u64, out: &mut Vec<Signal>) {
+        // A retry is issued under a new number, so this order's request may have been acknowledged
+        // under another. If so, resolve that one. If it is not acknowledged yet, remember the
+        // delivery for `acknowledge`.
+        let mut acked_number = number;
+        if let Some(order) = self.issued.remove(&number) {
+            if let Some(retry_number) = self.find_acked(order.request) {
+                acked_number = retry_number;
+            } else {
+                self.delivered.insert(order.request);
+            }
+        }
+
+        self.acknowledged.remove(&acked_number);
+        if let Some(order) = self.reported.remove(&acked_number) {
+            out.push(KIND.cleared(record, order.subject()));
+        }
+    }
+
+    /// Returns the number of the undelivered order under which `request` was acknowledged.
+    fn find_acked(&self, request: Request) -> Option<u64> {
+        let unreported = self.acknowledged.iter().map(|(number, acked)| (number, &acked.order));
+        let (number, _) =
+            unreported.chain(&self.reported).find(|(_, order)| order.request == request)?;
+        Some(*number)
+    }
+
+    /// Sets a deadline for the latest order that carries `request`, unless it has been delivered.
+    fn acknowledge(&mut self, record: &Record, request: Request) {
         let is_delivered = self.delivered.remove(&request).is_some();
-        let found = self.issued.iter().rev().find(|(_, order)| order.request == request);
-        let Some((&slot, &order)) = found else { return };
-        self.issued.remove(&slot);
+        let latest = self.issued.iter().rev().find(|(_, order)| order.request == request);
+        let Some((&number, &order)) = latest else { return };
+        self.issued.remove(&number);
         if is_delivered {
             return;
         }
+
         // Lieutenants start their rounds after the commander, so with long rounds they may need
-        // more than the lag bound.
-        let due = record.at + self.lag.max(record.at.since(order.issued_at));
-        self.acknowledged
-            .insert(slot, Acknowledged { order, at: record.at, response: record.id, due });
+        // more than the lag bound. Allow them as long as the commander took, if that is longer.
+        let deadline = record.at + self.lag_bound.max(record.at.since(order.issued_at));
+        let acked = AckedOrder { order, acked_at: record.at, ack_event: record.id, deadline };
+        self.acknowledged.insert(number, acked);
     }
 
-    /// Notes that an order has arrived, and returns the number under which its request was
-    /// acknowledged, which is higher if the client retried.
-    fn deliver(&mut self, slot: u64) -> u64 {
-        let Some(order) = self.issued.remove(&slot) else { return slot };
-        let acknowledged = self.acknowledged.iter().map(|(slot, it)| (slot, &it.order));
-        let retry = acknowledged.chain(&self.reported).find(|(_, it)| it.request == order.request);
-        if let Some((slot, _)) = retry {
-            return *slot;
+    /// Returns the acknowledged order with the lowest number, if it counts as lost at `now`.
+    fn oldest_overdue(&self, now: Instant) -> Option<(u64, AckedOrder)> {
+        if !self.has_loyal_lieutenant {
+            return None;
         }
-        self.delivered.insert(order.request);
-        slot
-    }
-
-    fn oldest_overdue(&self, now: Instant) -> Option<(u64, Acknowledged)> {
-        let oldest = self.acknowledged.get_min().copied();
-        oldest.filter(|(_, it)| self.has_loyal_lieutenant && now >= it.due)
-    }
-}
-
-impl Oracle for OrderDelivery {
-    fn kind(&self) -> &'static Kind {
-        &KIND
-    }
-
-    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        if let turned @ [_, ..] = newly_byzantine(record) {
-            self.byzantine.extend(turned);
-            if self.commander.is_some_and(|commander| turned.contains(&commander)) {
-                // It may withhold the orders that still wait for its disk.
-                self.issued.clear();
-            }
-            let mut others = truth.members().filter(|(who, _)| Some(*who) != self.commander);
-            self.has_loyal_lieutenant = others
-                .any(|(who, it)| it.role != Role::Coordinator && !self.byzantine.contains(&who));
-        }
-        if let Some((commander, slot, entry)) = decision(record, truth, Role::Coordinator)
-            && let Some(request) = request_for_key(entry.value)
-        {
-            self.commander = Some(commander);
-            self.issued.insert(slot, Order { request, issued_at: record.at, issued: record.id });
-            // A commander that lost its disk reuses numbers. The earlier order stays lost.
-            self.reported.remove(&slot);
-        }
-        if let Some((_, slot, _)) = decision(record, truth, Role::Participant) {
-            let slot = self.deliver(slot);
-            self.acknowledged.remove(&slot);
-            out.extend(self.reported.remove(&slot).map(|it| KIND.cleared(record, it.subject())));
-        }
-        if let EventKind::Client(ClientReport::Returned {
-            call, outcome: Outcome::Written, ..
-        }) = record.what
-        {
-            self.acknowledge(record, (call.client, call.serial));
-        }
-        while let Some((slot, lost)) = self.oldest_overdue(record.at) {
-            self.acknowledged.remove(&slot);
-            self.reported.insert(slot, lost.order);
-            out.push(Signal::Raised(lost.finding(slot, record.at, record.id)));
-        }
-    }
-
-    fn fork(&self) -> Box<dyn Oracle> {
-        Box::new(self.clone())
-    }
-
-    fn unended(&self, now: Instant) -> Option<Finding> {
-        self.oldest_overdue(now).map(|(slot, lost)| lost.finding(slot, now, lost.response))
+        self.acknowledged.get_min().copied().filter(|(_, acked)| now >= acked.deadline)
     }
 }
 

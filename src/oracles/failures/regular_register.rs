@@ -5,12 +5,16 @@
 //! (Lamport 1986 for one writer; Shao, Welch, Pierce and Lee 2011 for many). This is weaker than
 //! linearizability: during a write, one read may return the new value and a later read the old one.
 
+use std::cmp::Ordering;
+
 use imbl::{OrdMap, Vector};
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
-use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
+use crate::oracles::{
+    GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
+};
 use crate::sim::event_and_timer_text::format_value;
-use crate::sim::{ClientReport, EventId, EventKind, Instant, Op, Outcome, Record};
+use crate::sim::{CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, Record};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -23,6 +27,7 @@ pub static KIND: Kind = Kind {
     make: |_, _| Box::new(RegularRegister::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "regularity",
@@ -32,50 +37,35 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(110, "STALE READ", "A read missed a completed write."),
 };
 
-/// The latest write to one key as of time `at`: among the writes completed by then, the one that
-/// started last.
+/// The latest write to one key at time `as_of`: among the writes completed by then, the one that
+/// began last.
 #[derive(Clone, Copy, Debug)]
-struct CompletedWrite {
-    at: Instant,
-    /// Time at which the write started.
-    begun: Instant,
+struct LatestWrite {
+    as_of: Instant,
+    began_at: Instant,
     /// The trace record of the write's completion.
     event: EventId,
     value: u64,
 }
 
-/// Tracks the completion time of each written value, and the latest writes of each key.
-#[derive(Clone, Debug, Default)]
-struct RegularRegister {
-    completion_times: OrdMap<u64, Instant>,
-    invoked: OrdMap<u64, ()>,
-    newest: OrdMap<u64, Vector<CompletedWrite>>,
+/// A read that has got its response.
+#[derive(Clone, Copy)]
+struct Read {
+    call: CallId,
+    key: u64,
+    /// The value that was read, or `None` if the key was unset.
+    value: Option<u64>,
 }
 
-impl RegularRegister {
-    fn record_completed_write(&mut self, record: &Record, key: u64, value: u64, begun: Instant) {
-        self.completion_times.insert(value, record.at);
-        let ended = CompletedWrite { at: record.at, begun, event: record.id, value };
-        let writes = self.newest.entry(key).or_default();
-        let last = writes.last().copied().filter(|last| last.begun > begun);
-        let newest = last.map_or(ended, |last| CompletedWrite { at: record.at, ..last });
-        writes.push_back(newest);
-    }
-
-    /// Returns the latest write to `key` that completed before `instant`.
-    fn newest_before(&self, key: u64, instant: Instant) -> Option<CompletedWrite> {
-        let writes = self.newest.get(&key)?;
-        let (mut low, mut high) = (0, writes.len());
-        while low < high {
-            let middle = usize::midpoint(low, high);
-            if writes[middle].at < instant {
-                low = middle + 1;
-            } else {
-                high = middle;
-            }
-        }
-        writes.get(low.checked_sub(1)?).copied()
-    }
+/// Tracks the writes. A value identifies its write, because values are unique within a run.
+#[derive(Clone, Debug, Default)]
+struct RegularRegister {
+    /// The values of all writes that have begun.
+    invoked_values: OrdMap<u64, ()>,
+    /// The time at which the write of each value completed.
+    completion_times: OrdMap<u64, Instant>,
+    /// For each key, the latest write as of each completion, oldest first.
+    latest_writes: OrdMap<u64, Vector<LatestWrite>>,
 }
 
 impl Oracle for RegularRegister {
@@ -84,44 +74,20 @@ impl Oracle for RegularRegister {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let (call, op, outcome) = match record.what {
+        match record.what {
             EventKind::Client(ClientReport::Called { op: Op::Write { value, .. }, .. }) => {
-                self.invoked.insert(value, ());
-                return;
+                self.invoked_values.insert(value, ());
             }
-            EventKind::Client(ClientReport::Returned { call, op, outcome }) => (call, op, outcome),
-            _ => return,
-        };
-        let Some(closed) = truth.history().just_completed() else { return };
-        match (op, outcome) {
-            (Op::Write { key, value }, Outcome::Written) => {
-                self.record_completed_write(record, key, value, closed.called_at);
-            }
-            (Op::Read { key }, Outcome::Read(read)) => {
-                let subject = Subject::Call(call.client, call.serial);
-                if let Some(value) = read.filter(|value| !self.invoked.contains_key(value)) {
-                    let text = format!(
-                        "{call} read k{key} = {}, which no client wrote",
-                        format_value(value)
-                    );
-                    out.push(KIND.raised(record, subject, &[record.id], text));
-                    return;
-                }
-                let Some(newest) = self.newest_before(key, closed.called_at) else { return };
-                let is_old = match read {
-                    Some(value) => {
-                        self.completion_times.get(&value).is_some_and(|end| *end < newest.begun)
+            EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
+                let Some(request) = truth.history().just_completed() else { return };
+                match (op, outcome) {
+                    (Op::Write { key, value }, Outcome::Written) => {
+                        self.record_completed_write(record, key, value, request.called_at);
                     }
-                    None => true,
-                };
-                if is_old {
-                    let was = read.map_or_else(|| "nothing".to_owned(), format_value);
-                    let text = format!(
-                        "{call} read {was} from k{key}, but {} had already been written",
-                        format_value(newest.value)
-                    );
-                    let evidence = [newest.event, closed.called, record.id];
-                    out.push(KIND.raised(record, subject, &evidence, text));
+                    (Op::Read { key }, Outcome::Read(value)) => {
+                        self.check_read(record, request, Read { call, key, value }, out);
+                    }
+                    _ => {}
                 }
             }
             _ => {}
@@ -130,6 +96,67 @@ impl Oracle for RegularRegister {
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl RegularRegister {
+    fn record_completed_write(&mut self, record: &Record, key: u64, value: u64, began_at: Instant) {
+        self.completion_times.insert(value, record.at);
+
+        let history = self.latest_writes.entry(key).or_default();
+        // If the previous latest write began after this one, it remains the latest.
+        let latest = match history.last() {
+            Some(&previous) if previous.began_at > began_at => {
+                LatestWrite { as_of: record.at, ..previous }
+            }
+            _ => LatestWrite { as_of: record.at, began_at, event: record.id, value },
+        };
+        history.push_back(latest);
+    }
+
+    /// Raises a finding if a read returned a value that was never written, or one that had been
+    /// overwritten before the read began.
+    fn check_read(&self, record: &Record, request: &Operation, read: Read, out: &mut Vec<Signal>) {
+        let Read { call, key, .. } = read;
+        let subject = Subject::Call(call.client, call.serial);
+        if let Some(value) = read.value
+            && !self.invoked_values.contains_key(&value)
+        {
+            let text =
+                format!("{call} read k{key} = {}, which no client wrote", format_value(value));
+            out.push(KIND.raised(record, subject, &[record.id], text));
+            return;
+        }
+
+        let Some(latest) = self.latest_before(key, request.called_at) else { return };
+        // A value is stale if its write completed before the latest write began; overlapping writes
+        // may take effect in either order. An unset key is stale once any write has completed.
+        let is_stale = match read.value {
+            Some(value) => self
+                .completion_times
+                .get(&value)
+                .is_some_and(|completed_at| *completed_at < latest.began_at),
+            None => true,
+        };
+        if is_stale {
+            let stale = read.value.map_or_else(|| "nothing".to_owned(), format_value);
+            let text = format!(
+                "{call} read {stale} from k{key}, but {} had already been written",
+                format_value(latest.value)
+            );
+            let evidence = [latest.event, request.called, record.id];
+            out.push(KIND.raised(record, subject, &evidence, text));
+        }
+    }
+
+    /// Returns the latest write to `key` that completed before `instant`.
+    fn latest_before(&self, key: u64, instant: Instant) -> Option<LatestWrite> {
+        let history = self.latest_writes.get(&key)?;
+        // The comparison never returns `Equal`, so the search ends just after the earlier writes.
+        let (Ok(end) | Err(end)) = history.binary_search_by(|write| {
+            if write.as_of < instant { Ordering::Less } else { Ordering::Greater }
+        });
+        history.get(end.checked_sub(1)?).copied()
     }
 }
 

@@ -3,6 +3,10 @@
 //! With many clients, some request always fails, so individual failures are not reported. Instead,
 //! each sliding window is checked as a whole, like an SLO (Beyer et al., Site Reliability
 //! Engineering, 2016, chapter 4).
+//!
+//! One type, `ServiceLevel`, checks all four properties, each with its own `Criterion`. It marks
+//! every ended request as good or bad, and reports a violation for as long as too many in the
+//! window are bad, for example "3 of the last 20 requests failed".
 
 use std::collections::BTreeMap;
 
@@ -24,6 +28,7 @@ pub static SERVED: Kind = Kind {
     make: |_, _| Box::new(ServiceLevel::new(&SERVED, Criterion::Success)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static SERVED_PROPERTY: Property = Property {
     kind: &SERVED,
     guarantee: "success rate",
@@ -79,7 +84,7 @@ pub(crate) static SLOWDOWN_KIND: Kind = Kind {
     make: |bounds, _| Box::new(ServiceLevel::new(&SLOWDOWN_KIND, Criterion::Fast(bounds.on_time))),
 };
 
-pub(crate) static FAST_PROPERTY: Property = Property {
+pub(crate) static SLOWDOWN_PROPERTY: Property = Property {
     kind: &SLOWDOWN_KIND,
     guarantee: "usual latency",
     violation: "slowdown",
@@ -95,8 +100,10 @@ pub(crate) static FAST_PROPERTY: Property = Property {
 /// The mean latency of a run before its first fault.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct BaselineLatency {
+    /// Number of responses before the first fault.
     responses: u64,
-    total: u64,
+    /// The sum of their latencies, in microseconds.
+    total_micros: u64,
     is_frozen: bool,
 }
 
@@ -106,13 +113,22 @@ impl BaselineLatency {
         self.is_frozen = true;
     }
 
-    /// Returns whether `latency` is more than ten times the mean from before the first fault. Until
-    /// `freeze` is called, this instead adds `latency` to that mean and returns false.
-    pub(crate) const fn is_exceeded(&mut self, latency: Span) -> bool {
+    /// Adds `latency` to the mean, unless `freeze` has been called.
+    pub(crate) const fn record(&mut self, latency: Span) {
         if !self.is_frozen {
-            (self.responses, self.total) = (self.responses + 1, self.total + latency.0);
+            self.responses += 1;
+            self.total_micros += latency.0;
         }
-        self.is_frozen && self.responses > 0 && latency.0 > self.total / self.responses * 10
+    }
+
+    /// Returns whether `latency` is more than ten times the mean from before the first fault. This
+    /// is false until `freeze` is called.
+    pub(crate) const fn is_exceeded(&self, latency: Span) -> bool {
+        if !self.is_frozen || self.responses == 0 {
+            return false;
+        }
+        let mean_micros = self.total_micros / self.responses;
+        latency.0 > mean_micros * 10
     }
 }
 
@@ -123,7 +139,7 @@ pub const WINDOW: Span = Span::secs(10);
 pub(crate) const WINDOW_REQUESTS_MIN: usize = 10;
 /// The SLO is also checked separately for each request type and each traffic source. Such a group
 /// violates it only if at least this many of its requests failed.
-const KIND_FAILURES_MIN: usize = 5;
+const GROUP_FAILURES_MIN: usize = 5;
 /// Maximum percentage of requests in the sliding window that may be failed, incomplete or slow.
 const BAD_PERCENT_MAX: usize = 10;
 
@@ -142,22 +158,6 @@ enum Criterion {
 }
 
 impl Criterion {
-    /// Returns whether the request in a client's report failed the criterion, or `None` if the
-    /// report is irrelevant to the criterion.
-    const fn is_violated_by(self, note: &ClientReport) -> Option<bool> {
-        match (self, note) {
-            (Criterion::Success, ClientReport::Returned { .. }) => Some(false),
-            (Criterion::Success, ClientReport::GaveUp { .. }) => Some(true),
-            (Criterion::Complete, ClientReport::Returned { outcome, .. }) => {
-                Some(matches!(*outcome, Outcome::IN_PART))
-            }
-            (Criterion::Fresh, ClientReport::Returned { outcome, .. }) => {
-                Some(matches!(*outcome, Outcome::OLD))
-            }
-            _ => None,
-        }
-    }
-
     /// Returns the percentage of requests that may fail the criterion.
     const fn tolerated_percent(self) -> usize {
         if matches!(self, Criterion::Fresh) { 0 } else { BAD_PERCENT_MAX }
@@ -173,29 +173,54 @@ impl Criterion {
     }
 }
 
-/// A sliding window of recent requests: each one's completion time, its trace record, and whether
-/// it failed the SLO criterion.
+/// One request in a sliding window.
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    ended_at: Instant,
+    event: EventId,
+    /// Whether the request failed the SLO criterion.
+    is_bad: bool,
+}
+
+/// A sliding window of recent requests.
 #[derive(Clone, Debug, Default)]
 struct Window {
-    requests: Vector<(Instant, EventId, bool)>,
-    bad: usize,
+    /// The requests, oldest first.
+    samples: Vector<Sample>,
+    bad_count: usize,
 }
 
 impl Window {
-    fn push(&mut self, (now, id): (Instant, EventId), wrong: bool) {
-        self.requests.push_back((now, id, wrong));
-        self.bad += usize::from(wrong);
-        while self.requests.len() > WINDOW_REQUESTS_MIN
-            && self.requests.front().is_some_and(|(at, ..)| now.since(*at) > WINDOW)
+    /// Adds a request, and drops those that have left the window.
+    fn push(&mut self, sample: Sample) {
+        self.samples.push_back(sample);
+        if sample.is_bad {
+            self.bad_count += 1;
+        }
+
+        while self.samples.len() > WINDOW_REQUESTS_MIN
+            && let Some(oldest) = self.samples.front()
+            && sample.ended_at.since(oldest.ended_at) > WINDOW
         {
-            let passed = self.requests.pop_front();
-            self.bad -= usize::from(passed.is_some_and(|(.., wrong)| wrong));
+            if oldest.is_bad {
+                self.bad_count -= 1;
+            }
+            self.samples.pop_front();
         }
     }
 
+    /// Returns whether the window has enough requests to judge, and more than `percent` are bad.
     fn exceeds(&self, percent: usize) -> bool {
-        self.bad * 100 > self.requests.len() * percent && self.requests.len() >= WINDOW_REQUESTS_MIN
+        let total = self.samples.len();
+        total >= WINDOW_REQUESTS_MIN && self.bad_count * 100 > total * percent
     }
+}
+
+/// A window that misses the SLO.
+struct Violation<'a> {
+    window: &'a Window,
+    /// The end of the finding's text, which says which requests the window counts.
+    scope: &'static str,
 }
 
 /// An oracle that checks one SLO criterion over a sliding window of requests.
@@ -213,96 +238,143 @@ struct ServiceLevel {
     is_violated: bool,
 }
 
-impl ServiceLevel {
-    fn new(kind: &'static Kind, criterion: Criterion) -> ServiceLevel {
-        let (overall_window, windows_by_type, windows_by_source, baseline_latency) =
-            Default::default();
-        ServiceLevel {
-            kind,
-            criterion,
-            overall_window,
-            windows_by_type,
-            windows_by_source,
-            baseline_latency,
-            is_violated: false,
-        }
-    }
-
-    fn push(&mut self, stamp: (Instant, EventId), request: Option<&Operation>, wrong: bool) {
-        self.overall_window.push(stamp, wrong);
-        if let (Criterion::Success, Some(request)) = (self.criterion, request) {
-            self.windows_by_type.entry(request.op.key()).or_default().push(stamp, wrong);
-            self.windows_by_source.entry(request.call.0).or_default().push(stamp, wrong);
-        }
-    }
-
-    /// Returns a window that misses the SLO, and the words for its scope.
-    fn missed(&self) -> Option<(&Window, &'static str)> {
-        // Besides the overall window, check each request type and traffic source that has at least
-        // `KIND_FAILURES_MIN` failures. In a small group, fewer failures could exceed the allowed
-        // percentage by chance.
-        let kinds =
-            self.windows_by_type.values().map(|it| (it, ", counting only one kind of request"));
-        let sources =
-            self.windows_by_source.values().map(|it| (it, ", counting only one traffic source"));
-        let groups = kinds.chain(sources).filter(|(window, _)| window.bad >= KIND_FAILURES_MIN);
-        let mut windows = [(&self.overall_window, "")].into_iter().chain(groups);
-        windows.find(|(window, _)| window.exceeds(self.criterion.tolerated_percent()))
-    }
-
-    fn is_bad(&mut self, note: &ClientReport, truth: &GroundTruth) -> Option<bool> {
-        let Criterion::Fast(bound) = self.criterion else {
-            return self.criterion.is_violated_by(note);
-        };
-        if truth.faults().next().is_some() {
-            self.baseline_latency.freeze();
-        }
-        let request = truth.history().just_completed()?;
-        let latency = request.returned?.0.since(request.called_at);
-        Some(self.baseline_latency.is_exceeded(latency) && latency > bound)
-    }
-}
-
 impl Oracle for ServiceLevel {
     fn kind(&self) -> &'static Kind {
         self.kind
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let EventKind::Client(note) = &record.what else { return };
-        let Some(wrong) = self.is_bad(note, truth) else { return };
-        self.push((record.at, record.id), truth.history().just_completed(), wrong);
-        let is_missed = self.missed().is_some();
-        if is_missed == std::mem::replace(&mut self.is_violated, is_missed) {
-            return;
-        }
-        let Some((window, scope)) = self.missed() else {
-            return out.push(self.kind.cleared(record, Subject::World));
-        };
-        let (wrong, all) = (window.bad, window.requests.len());
-        let text = format!("{wrong} of the last {all} {}{scope}", self.criterion.description());
-        // As evidence, cite only the most recent request in the window that missed the SLO.
-        let last = window.requests.iter().rev().find(|(.., wrong)| *wrong).map(|(_, id, _)| *id);
-        let evidence: Vec<EventId> = last.into_iter().collect();
-        out.push(self.kind.raised(record, Subject::World, &evidence, text));
-    }
+        let EventKind::Client(report) = &record.what else { return };
+        let Some(is_bad) = self.classify(report, truth) else { return };
+        let sample = Sample { ended_at: record.at, event: record.id, is_bad };
+        self.push(sample, truth.history().just_completed());
 
-    fn unended_in(&self, truth: &GroundTruth, now: Instant) -> Option<Finding> {
-        let overdue =
-            || truth.history().overdue(now).filter(|_| self.criterion == Criterion::Success);
-        let (first, mut level) = (overdue().min_by_key(|it| it.called)?.called, self.clone());
-        overdue().for_each(|request| level.push((now, request.called), Some(request), true));
-        let (window, scope) = level.missed()?;
-        let text = format!(
-            "{} of the last {} requests failed or are overdue{scope}",
-            window.bad,
-            window.requests.len()
-        );
-        Some(self.kind.finding(now, first, Subject::World, &[first], text))
+        match self.violation() {
+            Some(Violation { window, scope }) if !self.is_violated => {
+                let text = format!(
+                    "{} of the last {} {}{scope}",
+                    window.bad_count,
+                    window.samples.len(),
+                    self.criterion.description()
+                );
+                // As evidence, cite only the most recent request in the window that missed the SLO.
+                let last_bad = window.samples.iter().rfind(|sample| sample.is_bad);
+                let evidence = last_bad.map(|sample| sample.event);
+                out.push(self.kind.raised(record, Subject::World, evidence.as_slice(), text));
+                self.is_violated = true;
+            }
+            None if self.is_violated => {
+                out.push(self.kind.cleared(record, Subject::World));
+                self.is_violated = false;
+            }
+            _ => {}
+        }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+
+    /// Returns a finding if the success rate is too low once overdue requests count as failed.
+    fn unended_in(&self, truth: &GroundTruth, now: Instant) -> Option<Finding> {
+        if self.criterion != Criterion::Success {
+            return None;
+        }
+        let history = truth.history();
+        let first_overdue = history.overdue(now).map(|request| request.called).min()?;
+
+        // Add the overdue requests to a copy of the windows, because they may still succeed.
+        let mut with_overdue = self.clone();
+        for request in history.overdue(now) {
+            let sample = Sample { ended_at: now, event: request.called, is_bad: true };
+            with_overdue.push(sample, Some(request));
+        }
+
+        let Violation { window, scope } = with_overdue.violation()?;
+        let text = format!(
+            "{} of the last {} requests failed or are overdue{scope}",
+            window.bad_count,
+            window.samples.len()
+        );
+        Some(self.kind.finding(now, first_overdue, Subject::World, &[first_overdue], text))
+    }
+}
+
+impl ServiceLevel {
+    fn new(kind: &'static Kind, criterion: Criterion) -> ServiceLevel {
+        ServiceLevel {
+            kind,
+            criterion,
+            overall_window: Window::default(),
+            windows_by_type: BTreeMap::new(),
+            windows_by_source: SmallMap::new(),
+            baseline_latency: BaselineLatency::default(),
+            is_violated: false,
+        }
+    }
+
+    /// Returns whether the request in a client's report failed the criterion, or `None` if the
+    /// report is irrelevant to the criterion.
+    fn classify(&mut self, report: &ClientReport, truth: &GroundTruth) -> Option<bool> {
+        match (self.criterion, report) {
+            (Criterion::Success, ClientReport::Returned { .. }) => Some(false),
+            (Criterion::Success, ClientReport::GaveUp { .. }) => Some(true),
+            (Criterion::Complete, ClientReport::Returned { outcome, .. }) => {
+                Some(*outcome == Outcome::IN_PART)
+            }
+            (Criterion::Fresh, ClientReport::Returned { outcome, .. }) => {
+                Some(*outcome == Outcome::OLD)
+            }
+            (Criterion::Fast(bound), _) => self.classify_latency(bound, truth),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the response that has just arrived is too slow, or `None` if none has. Until
+    /// the first fault, also updates the baseline.
+    fn classify_latency(&mut self, bound: Span, truth: &GroundTruth) -> Option<bool> {
+        if truth.faults().next().is_some() {
+            self.baseline_latency.freeze();
+        }
+        let request = truth.history().just_completed()?;
+        let (responded_at, _) = request.returned?;
+        let latency = responded_at.since(request.called_at);
+        self.baseline_latency.record(latency);
+        let exceeds_baseline = self.baseline_latency.is_exceeded(latency);
+        Some(exceeds_baseline && latency > bound)
+    }
+
+    /// Adds a request to the overall window. For the success rate, also adds it to the windows of
+    /// its type and source.
+    fn push(&mut self, sample: Sample, request: Option<&Operation>) {
+        self.overall_window.push(sample);
+        if self.criterion == Criterion::Success
+            && let Some(request) = request
+        {
+            // For a request to a service, the operation's key identifies the type of request.
+            let request_type = request.op.key();
+            let (source, _) = request.call;
+            self.windows_by_type.entry(request_type).or_default().push(sample);
+            self.windows_by_source.entry(source).or_default().push(sample);
+        }
+    }
+
+    /// Returns the first window that misses the SLO, if any.
+    fn violation(&self) -> Option<Violation<'_>> {
+        let percent = self.criterion.tolerated_percent();
+        if self.overall_window.exceeds(percent) {
+            return Some(Violation { window: &self.overall_window, scope: "" });
+        }
+
+        // In a small group, fewer than `GROUP_FAILURES_MIN` failures could exceed the allowed
+        // percentage by chance.
+        let misses_slo =
+            |window: &&Window| window.bad_count >= GROUP_FAILURES_MIN && window.exceeds(percent);
+        if let Some(window) = self.windows_by_type.values().find(misses_slo) {
+            return Some(Violation { window, scope: ", counting only one kind of request" });
+        }
+        let window = self.windows_by_source.values().find(misses_slo)?;
+        Some(Violation { window, scope: ", counting only one traffic source" })
     }
 }
 

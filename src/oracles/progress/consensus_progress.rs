@@ -1,4 +1,5 @@
-//! Consensus progress: while requests are pending, a client receives a response within a time bound.
+//! Consensus progress: while requests are pending, a client receives a response within a time
+//! bound.
 //!
 //! A commit is not enough, because its client may have given up. Reads and writes are judged
 //! separately, since a cluster may serve one kind without the other.
@@ -6,18 +7,21 @@
 //! A request that times out, is rejected or is aborted is not progress, so the wait continues with
 //! the next request of its kind. It starts again from zero only if none arrives within `RECENT`.
 //!
-//! A stall violates the property only if a request shows that it outlasted the faults by the bound:
-//! requests are still open then, or one fails later. A pause between requests shows nothing.
+//! Each stall is reported as a *finding*, which is cleared when requests succeed again. The run's
+//! verdict is a separate question, because a stall during a fault is tolerated. The verdict is
+//! permanently `Stalled` if the cluster has been *settled* for longer than the bound and still fails
+//! to serve a request. Settled means that faults and process states do not change, and no more
+//! nodes are faulty or stopped than the cluster must tolerate. Only an open or failed request is
+//! evidence: a period without requests shows nothing.
 
-use super::RECENT;
+use super::{RECENT, TimedEvent, is_recovery, list_nodes};
 use crate::english;
 use crate::oracles::display_names::{Headline, Property};
+use crate::oracles::finding::format_rounded;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
-use crate::sim::{
-    Address, ClientReport, EventId, EventKind, Instant, Op, ProcessState, Record, Span,
-};
+use crate::sim::{Address, ClientReport, EventKind, Instant, Op, Record, Span};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -34,86 +38,25 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(ConsensusProgress::new(bounds)),
 };
 
+/// If several status headlines of one group apply at once, the one with the lowest rank is shown.
+const HEADLINE_RANK: u8 = 130;
+
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "progress",
     violation: "no progress",
     is_safety: false,
     class: None,
-    headline: Headline::ongoing(130, "STALLED", "Writes are making no progress."),
+    headline: Headline::ongoing(HEADLINE_RANK, "STALLED", "Writes are making no progress."),
 };
-
-/// The pending requests of one kind (reads or writes).
-#[derive(Clone, Copy, Debug, Default)]
-struct PendingRequests {
-    open: u32,
-    /// The time and trace record at which requests began waiting without progress.
-    since: Option<(Instant, EventId)>,
-    /// Time at which the last pending request failed. Reset to `None` when a new request arrives or
-    /// the cluster makes progress.
-    idle_since: Option<Instant>,
-    /// Whether a request has been rejected or aborted during this wait.
-    has_rejection: bool,
-    /// The time since which at least one request has always been open, and none has succeeded.
-    open_since: Option<Instant>,
-    /// Time of the last successful response.
-    served_at: Option<Instant>,
-}
-
-impl PendingRequests {
-    /// Returns whether clients have stopped sending requests since the last one failed.
-    fn is_abandoned(&self, now: Instant) -> bool {
-        self.idle_since.is_some_and(|idle| now.since(idle) >= RECENT)
-    }
-
-    fn record_request(&mut self, record: &Record) {
-        if self.is_abandoned(record.at) {
-            *self = PendingRequests { served_at: self.served_at, ..PendingRequests::default() };
-        }
-        self.idle_since = None;
-        self.open += 1;
-        self.since.get_or_insert((record.at, record.id));
-        self.open_since.get_or_insert(record.at);
-    }
-
-    fn record_failure(&mut self, record: &Record) {
-        self.open = self.open.saturating_sub(1);
-        self.idle_since = (self.open == 0).then_some(record.at);
-        if self.open == 0 {
-            self.open_since = None;
-        }
-    }
-
-    fn record_progress(&mut self, record: &Record) {
-        self.since = (self.open > 0).then_some((record.at, record.id));
-        (self.idle_since, self.has_rejection) = (None, false);
-        self.open_since = (self.open > 0).then_some(record.at);
-        self.served_at = Some(record.at);
-    }
-
-    fn was_served_within(&self, now: Instant, within: Span) -> bool {
-        self.served_at.is_some_and(|served| now.since(served) < within)
-    }
-
-    /// Returns whether the wait has lasted for `within`, even if no request is open at this moment.
-    fn is_overdue(&self, now: Instant, within: Span) -> bool {
-        !self.is_abandoned(now) && self.since.is_some_and(|since| now.since(since.0) >= within)
-    }
-
-    /// If requests have waited without progress for at least `within`, returns the time and trace
-    /// record at which the wait began.
-    fn stalled_since(&self, now: Instant, within: Span) -> Option<(Instant, EventId)> {
-        let waits = self.open > 0 || self.idle_since == Some(now);
-        self.since.filter(|(since, _)| waits && now.since(*since) >= within)
-    }
-}
 
 /// Tracks pending requests and whether they have waited too long.
 #[derive(Clone, Debug)]
 struct ConsensusProgress {
-    within: Span,
+    bound: Span,
     writes: PendingRequests,
     reads: PendingRequests,
+    /// Whether a stall has been reported and not yet cleared.
     is_stalled: bool,
     /// Whether requests were still stalled after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
@@ -123,16 +66,124 @@ struct ConsensusProgress {
     healed_at: Option<Instant>,
 }
 
+impl Oracle for ConsensusProgress {
+    fn kind(&self) -> &'static Kind {
+        &KIND
+    }
+
+    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        let now = record.at;
+        // Compute this before applying `record`. A late success would otherwise reset the wait, and
+        // hide that the requests were overdue until now.
+        let has_outlasted_faults =
+            truth.settled_for(now) > self.bound && self.is_failing_to_serve(now, truth);
+
+        self.update_healed_at(record, truth);
+        let is_success = self.update_pending(record, truth);
+
+        if self.is_stalled {
+            self.missed_recovery |= has_outlasted_faults;
+            // A successful read does not end a stall of writes, nor the other way round.
+            if is_success && !self.is_wait_overdue(now) {
+                self.is_stalled = false;
+                out.push(KIND.cleared(record, Subject::World));
+            }
+        } else if let Some(start) = self.stall_start(now) {
+            self.is_stalled = true;
+            self.missed_recovery |= has_outlasted_faults;
+            let stall = self.describe_stall(start);
+            let text = match describe_cluster_state(now, truth) {
+                Some(state) => format!("{stall}, {state}"),
+                None => stall,
+            };
+            out.push(KIND.raised(record, Subject::World, &[start.event], text));
+        }
+    }
+
+    fn fork(&self) -> Box<dyn Oracle> {
+        Box::new(self.clone())
+    }
+
+    /// Returns a stall that has arisen since the last record, only because time has passed.
+    fn unended(&self, now: Instant) -> Option<Finding> {
+        let start = self.stall_start(now)?;
+        let text = self.describe_stall(start);
+        Some(KIND.finding(now, start.event, Subject::World, &[start.event], text))
+    }
+
+    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
+    fn unforgiven(&self, _: Instant) -> bool {
+        self.missed_recovery
+    }
+
+    /// Returns whether the run counts as stalled. A stall that no open request confirms is excused
+    /// if a fault has just healed, and no request that began afterwards has failed.
+    fn stalled(&self, now: Instant) -> bool {
+        let is_unresolved = self.is_stalled || self.stall_start(now).is_some();
+        self.missed_recovery
+            || self.has_overdue_open_requests(now)
+            || (is_unresolved && self.healed_at.is_none())
+    }
+}
+
 impl ConsensusProgress {
     fn new(bounds: &Bounds) -> ConsensusProgress {
         ConsensusProgress {
-            within: bounds.progress_within,
+            bound: bounds.progress_within,
             writes: PendingRequests::default(),
             reads: PendingRequests::default(),
             is_stalled: false,
             missed_recovery: false,
             healed_at: None,
         }
+    }
+
+    /// Returns whether a request shows that the cluster is not serving: requests have been open for
+    /// the whole bound, or one has just failed and none of its kind has succeeded within the bound.
+    fn is_failing_to_serve(&self, now: Instant, truth: &GroundTruth) -> bool {
+        if self.has_overdue_open_requests(now) {
+            return true;
+        }
+        let Some(failed) = just_failed(truth) else { return false };
+        let pending = match failed.op {
+            Op::Read { .. } => &self.reads,
+            Op::Write { .. } => &self.writes,
+        };
+        !pending.has_succeeded_within(now, self.bound)
+    }
+
+    /// Sets `healed_at` when a fault ends, and unsets it once the recovery is in doubt: too many
+    /// nodes are unavailable, or a request that began after the recovery has failed.
+    fn update_healed_at(&mut self, record: &Record, truth: &GroundTruth) {
+        if is_recovery(record) {
+            self.healed_at = Some(record.at);
+        }
+        let Some(healed_at) = self.healed_at else { return };
+        let has_failed_since =
+            just_failed(truth).is_some_and(|request| request.called_at >= healed_at);
+        if !truth.is_settled() || has_failed_since {
+            self.healed_at = None;
+        }
+    }
+
+    /// Updates the pending requests from `record`. Returns whether it is a successful response.
+    fn update_pending(&mut self, record: &Record, truth: &GroundTruth) -> bool {
+        let EventKind::Client(report) = &record.what else { return false };
+        match *report {
+            ClientReport::Called { op, .. } => self.pending_for(op).record_request(record),
+            ClientReport::GaveUp { op, .. } => self.pending_for(op).record_failure(record.at),
+            ClientReport::Returned { op, outcome, .. } if truth.is_rejection(outcome) => {
+                let pending = self.pending_for(op);
+                pending.record_failure(record.at);
+                pending.has_rejection = true;
+            }
+            ClientReport::Returned { op, .. } => {
+                self.pending_for(op).record_success(record);
+                return true;
+            }
+            _ => {}
+        }
+        false
     }
 
     fn pending_for(&mut self, op: Op) -> &mut PendingRequests {
@@ -142,154 +193,145 @@ impl ConsensusProgress {
         }
     }
 
-    fn stalled_since(&self, now: Instant) -> Option<(Instant, EventId)> {
-        let (writes, reads) = (
-            self.writes.stalled_since(now, self.within),
-            self.reads.stalled_since(now, self.within),
-        );
-        writes.into_iter().chain(reads).min()
+    /// Returns the start of the longest stall, of either reads or writes.
+    fn stall_start(&self, now: Instant) -> Option<TimedEvent> {
+        let writes = self.writes.stall_start(now, self.bound);
+        let reads = self.reads.stall_start(now, self.bound);
+        match (writes, reads) {
+            (Some(writes), Some(reads)) => Some(writes.min(reads)),
+            _ => writes.or(reads),
+        }
+    }
+
+    fn is_wait_overdue(&self, now: Instant) -> bool {
+        self.writes.is_wait_overdue(now, self.bound) || self.reads.is_wait_overdue(now, self.bound)
     }
 
     /// Returns whether requests of one kind have been open for the whole bound without a success.
-    fn has_overdue_requests(&self, now: Instant) -> bool {
-        let open_since = self.writes.open_since.into_iter().chain(self.reads.open_since);
-        open_since.min().is_some_and(|since| now.since(since) >= self.within)
+    fn has_overdue_open_requests(&self, now: Instant) -> bool {
+        self.writes.has_been_open_for(now, self.bound)
+            || self.reads.has_been_open_for(now, self.bound)
     }
 
-    /// Returns whether a request shows that the cluster does not serve at the time of `record`.
-    fn is_unserved(&self, record: &Record, truth: &GroundTruth) -> bool {
-        let is_lasting = |failed: &Operation| {
-            let kind =
-                if matches!(failed.op, Op::Read { .. }) { &self.reads } else { &self.writes };
-            !kind.was_served_within(record.at, self.within)
-        };
-        self.has_overdue_requests(record.at) || just_failed(truth).is_some_and(is_lasting)
-    }
-
-    fn update_healed_at(&mut self, record: &Record, truth: &GroundTruth) {
-        if matches!(record.what, EventKind::Healed(_) | EventKind::Life(ProcessState::Up)) {
-            self.healed_at = Some(record.at);
-        }
-        let has_failed_since =
-            |at| just_failed(truth).is_some_and(|request| request.called_at >= at);
-        self.healed_at = self.healed_at.filter(|at| truth.is_settled() && !has_failed_since(*at));
-    }
-
-    /// Describes the wait that began at `since`.
-    fn describe(&self, since: Instant) -> String {
-        let kinds = [(&self.writes, "write"), (&self.reads, "read")];
-        let waiting =
-            kinds.iter().find(|(pending, _)| pending.since.is_some_and(|it| it.0 == since));
-        let (pending, kind) = waiting.unwrap_or(&kinds[0]);
+    fn describe_stall(&self, start: TimedEvent) -> String {
+        let since = start.at;
+        let is_about_writes = self.writes.wait_start.is_some_and(|wait| wait.at == since);
+        let (pending, kind) =
+            if is_about_writes { (&self.writes, "writes") } else { (&self.reads, "reads") };
         let state = if pending.has_rejection { "rejected" } else { "pending" };
-        format!("{kind}s are {state}, and none has succeeded since {since}")
-    }
-
-    /// Updates the pending requests from `record`. Returns whether it is a successful response.
-    fn update_pending(&mut self, record: &Record, truth: &GroundTruth) -> bool {
-        match record.what {
-            EventKind::Client(ClientReport::Called { op, .. }) => {
-                self.pending_for(op).record_request(record);
-            }
-            EventKind::Client(ClientReport::GaveUp { op, .. }) => {
-                self.pending_for(op).record_failure(record);
-            }
-            EventKind::Client(ClientReport::Returned { op, outcome, .. })
-                if truth.is_rejection(outcome) =>
-            {
-                let demand = self.pending_for(op);
-                demand.record_failure(record);
-                demand.has_rejection = true;
-            }
-            EventKind::Client(ClientReport::Returned { op, .. }) => {
-                let demand = self.pending_for(op);
-                demand.open = demand.open.saturating_sub(1);
-                demand.record_progress(record);
-                return true;
-            }
-            _ => {}
-        }
-        false
+        format!("{kind} are {state}, and none has succeeded since {since}")
     }
 }
 
-/// Returns the request that the last record completed, if it timed out or was rejected.
+/// Returns the request that the last record completed, if it timed out or was rejected. A request
+/// that timed out has no `returned` value.
 fn just_failed(truth: &GroundTruth) -> Option<&Operation> {
-    let completed = truth.history().just_completed();
-    completed
-        .filter(|request| request.returned.is_none_or(|(_, outcome)| truth.is_rejection(outcome)))
+    let request = truth.history().just_completed()?;
+    let has_failed = request.returned.is_none_or(|(_, outcome)| truth.is_rejection(outcome));
+    has_failed.then_some(request)
 }
 
 /// Returns a clause that describes the cluster's state during a stall, such as "with 2 of 3 nodes
-/// not running (n2, n3)". That all nodes run is not worth a clause: they may be in a crash loop.
+/// not running (n2, n3)". Returns `None` if a fault is active but all nodes are running. Saying
+/// that they run could mislead, because they may be in a crash loop.
 fn describe_cluster_state(now: Instant, truth: &GroundTruth) -> Option<String> {
     if let Some(since) = truth.stable_since() {
-        let span = crate::oracles::finding::format_rounded(now.since(since));
+        let span = format_rounded(now.since(since));
         return Some(format!("although there has been no fault for {span}"));
     }
-    let not_up: Vec<Address> = truth
-        .members()
-        .filter(|(_, member)| member.life != ProcessState::Up)
-        .map(|(who, _)| who)
-        .collect();
-    if not_up.is_empty() {
+    let stopped: Vec<Address> = truth.stopped_nodes().collect();
+    if stopped.is_empty() {
         return None;
     }
-    let names: Vec<String> = not_up.iter().take(LISTED_NODES_MAX).map(Address::to_string).collect();
-    let more = if not_up.len() > LISTED_NODES_MAX { ", …" } else { "" };
     let nodes = english::count(truth.nodes(), "node");
-    Some(format!("with {} of {nodes} not running ({}{more})", not_up.len(), names.join(", ")))
+    Some(format!("with {} of {nodes} not running ({})", stopped.len(), list_nodes(&stopped)))
 }
 
-/// Maximum number of nodes listed in a finding.
-const LISTED_NODES_MAX: usize = 5;
+/// The pending requests of one kind (reads or writes).
+///
+/// Two durations are measured. The *wait* runs until a request succeeds, and spans the short gaps
+/// after failed requests. The *open* time restarts after every gap:
+///
+/// ```text
+/// requests    [--timeout--]   [--timeout--]   [--open--
+/// wait_start  ^
+/// open_since                                  ^       now
+/// ```
+///
+/// `stall_start` decides when to raise a finding, `is_wait_overdue` keeps it raised across a gap,
+/// and `has_been_open_for` provides evidence for the verdict.
+#[derive(Clone, Copy, Debug, Default)]
+struct PendingRequests {
+    open_count: u32,
+    /// When clients began to wait for a success. The wait outlasts the requests that fail.
+    wait_start: Option<TimedEvent>,
+    /// Time at which the last pending request failed. Reset to `None` when a new request arrives or
+    /// the cluster makes progress.
+    idle_since: Option<Instant>,
+    /// Whether a request has been rejected or aborted during this wait.
+    has_rejection: bool,
+    /// The time since which at least one request has always been open, and none has succeeded.
+    open_since: Option<Instant>,
+    last_success_at: Option<Instant>,
+}
 
-impl Oracle for ConsensusProgress {
-    fn kind(&self) -> &'static Kind {
-        &KIND
+impl PendingRequests {
+    fn record_request(&mut self, record: &Record) {
+        if self.is_abandoned(record.at) {
+            let last_success_at = self.last_success_at;
+            *self = PendingRequests { last_success_at, ..PendingRequests::default() };
+        }
+        self.idle_since = None;
+        self.open_count += 1;
+        self.wait_start.get_or_insert(TimedEvent::of(record));
+        self.open_since.get_or_insert(record.at);
     }
 
-    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let now = record.at;
-        let is_late = truth.settled_for(now) > self.within && self.is_unserved(record, truth);
-        self.missed_recovery |= self.is_stalled && is_late;
-        self.update_healed_at(record, truth);
-        let served = self.update_pending(record, truth);
-        if self.is_stalled {
-            if served && ![self.writes, self.reads].iter().any(|it| it.is_overdue(now, self.within))
-            {
-                self.is_stalled = false;
-                out.push(KIND.cleared(record, Subject::World));
-            }
-        } else if let Some((since, event)) = self.stalled_since(now) {
-            self.is_stalled = true;
-            self.missed_recovery |= is_late;
-            let text = match describe_cluster_state(now, truth) {
-                Some(state) => format!("{}, {state}", self.describe(since)),
-                None => self.describe(since),
-            };
-            out.push(KIND.raised(record, Subject::World, &[event], text));
+    fn record_failure(&mut self, now: Instant) {
+        self.open_count = self.open_count.saturating_sub(1);
+        if self.open_count == 0 {
+            self.idle_since = Some(now);
+            self.open_since = None;
+        } else {
+            self.idle_since = None;
         }
     }
 
-    fn fork(&self) -> Box<dyn Oracle> {
-        Box::new(self.clone())
+    /// Ends the wait. If other requests are still open, a new one starts.
+    fn record_success(&mut self, record: &Record) {
+        self.open_count = self.open_count.saturating_sub(1);
+        let has_open_requests = self.open_count > 0;
+        self.wait_start = has_open_requests.then_some(TimedEvent::of(record));
+        self.open_since = has_open_requests.then_some(record.at);
+        self.idle_since = None;
+        self.has_rejection = false;
+        self.last_success_at = Some(record.at);
     }
 
-    fn unended(&self, now: Instant) -> Option<Finding> {
-        let (since, event) = self.stalled_since(now)?;
-        Some(KIND.finding(now, event, Subject::World, &[event], self.describe(since)))
+    /// Returns whether clients have stopped sending requests since the last one failed.
+    fn is_abandoned(&self, now: Instant) -> bool {
+        self.idle_since.is_some_and(|since| now.since(since) >= RECENT)
     }
 
-    fn unforgiven(&self, _: Instant) -> bool {
-        self.missed_recovery
+    fn has_succeeded_within(&self, now: Instant, bound: Span) -> bool {
+        self.last_success_at.is_some_and(|at| now.since(at) < bound)
     }
 
-    fn stalled(&self, now: Instant) -> bool {
-        let is_unresolved = self.is_stalled || self.stalled_since(now).is_some();
-        self.missed_recovery
-            || self.has_overdue_requests(now)
-            || (is_unresolved && self.healed_at.is_none())
+    fn has_been_open_for(&self, now: Instant, bound: Span) -> bool {
+        self.open_since.is_some_and(|since| now.since(since) >= bound)
+    }
+
+    /// Returns whether the wait has lasted for `bound`, even if no request is open at this moment.
+    fn is_wait_overdue(&self, now: Instant, bound: Span) -> bool {
+        !self.is_abandoned(now) && self.wait_start.is_some_and(|start| now.since(start.at) >= bound)
+    }
+
+    /// Returns the start of the wait if it has lasted for `bound`, and a request is open or has
+    /// just failed.
+    fn stall_start(&self, now: Instant, bound: Span) -> Option<TimedEvent> {
+        let start = self.wait_start?;
+        let is_waiting = self.open_count > 0 || self.idle_since == Some(now);
+        (is_waiting && now.since(start.at) >= bound).then_some(start)
     }
 }
 

@@ -1,20 +1,27 @@
 //! Convergence: every replica eventually stores each version that any replica stores, or a newer
 //! one.
 //!
-//! A replica must receive a version within a time bound, measured from when the version is first
-//! stored or the replica comes back up. Replicas may lag while a fault affects a running replica,
-//! or those with the newest version are down. They may not once the cluster has had that long to
-//! recover, nor at the end of the run. Two sides of a partition that both accept writes also count
-//! as lagging, even though each has the newest version at times.
+//! A replica *lags* on a key while it lacks such a version. It must catch up within a time bound,
+//! measured from when the version is first stored or the replica restarts. Two sides of a partition
+//! that both accept writes also count as lagging, even though each has the newest version at times.
+//!
+//! A longer lag is reported, but tolerated while a fault affects a running replica, or the replicas
+//! with the newest version are down. It is a violation once the cluster has had the length of the
+//! bound to recover, and at the end of the run.
 //!
 //! A version need not arrive if it was never acknowledged, and only crashed replicas have it.
+//!
+//! The oracle has three layers. `KeyState` tracks the versions of one key. `Convergence::apply`
+//! derives the lags from them. `observe` raises one *finding* (a reported problem) for all overdue
+//! lags, and the finding is cleared when the last of them ends.
 
 use std::collections::BTreeSet;
 
 use imbl::OrdMap;
 
-use super::open_writes::OpenWrites;
-use super::partitioned_store::PartitionDetector;
+use super::TimedEvent;
+use super::open_writes::{OpenWrites, Version};
+use super::partitioned_store::{Divergence, PartitionDetector};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::state::ground_truth::Member;
@@ -37,8 +44,11 @@ pub static KIND: Kind = Kind {
         .and(Subscriptions::LIVES)
         .and(Subscriptions::CALLS)
         .and(Subscriptions::REST),
-    make: |bounds, nodes| Box::new(Converges::new(bounds, nodes)),
+    make: |bounds, nodes| Box::new(Convergence::new(bounds, nodes)),
 };
+
+/// If several status headlines of one group apply at once, the one with the lowest rank is shown.
+const HEADLINE_RANK: u8 = 160;
 
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
@@ -46,109 +56,104 @@ pub(crate) static PROPERTY: Property = Property {
     violation: "divergent replicas",
     is_safety: false,
     class: None,
-    headline: Headline::ongoing(160, "DIVERGED", "The replicas are not converging."),
+    headline: Headline::ongoing(HEADLINE_RANK, "DIVERGED", "The replicas are not converging."),
 };
 
 /// Maximum number of versions per key that are tracked as missing from some replica. Beyond that,
 /// the second oldest is dropped; the oldest is kept because lag is measured from it.
 const VERSIONS_MAX: usize = 64;
 
-type Version = (u64, Address);
-
-/// The replication state of one key.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct KeyState {
-    /// The version stored by each replica.
-    stored_versions: SmallMap<Address, Version>,
-    /// The versions that some replica lacks, in the order in which they were first stored.
-    unreplicated: Vec<(Version, Instant, EventId)>,
-    /// Time since which at least one running replica has been lagging on this key, without
-    /// interruption.
-    lagging_since: Option<Instant>,
-    /// The newest version that was acknowledged to a client.
-    acknowledged: Option<Version>,
-}
-
-impl KeyState {
-    fn record_stored(&mut self, record: &Record, who: Address, version: Version, nodes: usize) {
-        self.stored_versions.insert(who, version);
-        let newest = self.unreplicated.iter().all(|(other, ..)| *other < version);
-        let key_state =
-            self.stored_versions.iter().any(|(other, held)| *other != who && *held >= version);
-        if newest && !key_state {
-            self.unreplicated.push((version, record.at, record.id));
-            if self.unreplicated.len() > VERSIONS_MAX {
-                self.unreplicated.remove(1);
-            }
-        }
-        if self.stored_versions.len() == nodes {
-            let least = self.stored_versions.values().min().copied();
-            self.unreplicated.retain(|(version, ..)| Some(*version) > least);
-        }
-    }
-
-    /// Forgets the unacknowledged versions that only crashed replicas have. Returns whether there
-    /// were any. A replica reports its versions again if it restarts.
-    fn forget_unacknowledged(&mut self, record: &Record, truth: &GroundTruth) -> bool {
-        let alive = self.stored_versions.iter().filter(|(who, _)| is_alive(truth, **who));
-        let left = alive.map(|(_, held)| *held).max();
-        let awaited = left.max(self.acknowledged);
-        if self.stored_versions.values().all(|held| Some(*held) <= awaited) {
-            return false;
-        }
-        self.stored_versions.retain(|_, held| Some(*held) <= awaited);
-        self.unreplicated.retain(|(version, ..)| Some(*version) <= awaited);
-        // A version that was stored after a higher one has not been tracked so far.
-        if let Some(left) = left
-            && self.unreplicated.iter().all(|(version, ..)| *version < left)
-        {
-            self.unreplicated.push((left, record.at, record.id));
-        }
-        true
-    }
-
-    /// Returns when, and in which trace record, the oldest version that replica `who` lacks was
-    /// first stored.
-    fn oldest_missing(&self, who: Address) -> Option<(Instant, EventId)> {
-        let held = self.stored_versions.get(&who);
-        let missing =
-            self.unreplicated.iter().find(|(version, ..)| held.is_none_or(|held| held < version));
-        missing.map(|(_, at, event)| (*at, *event))
-    }
-}
-
-fn is_alive(truth: &GroundTruth, who: Address) -> bool {
-    truth.member(who).is_some_and(Member::lives)
-}
-
 /// Tracks the versions on each replica and how long each has been lagging.
 #[derive(Clone, Debug)]
-struct Converges {
-    within: Span,
+struct Convergence {
+    bound: Span,
     /// The replicas that have never been Byzantine, whether running or not. Only these are checked
     /// for convergence.
     honest: BTreeSet<Address>,
     keys: OrdMap<u64, KeyState>,
-    /// The running replicas, with the time at which each came up.
-    up: SmallMap<Address, Instant>,
-    /// Each running replica that lags on a key, as (start of the lag, replica, key), oldest first.
-    behind: BTreeSet<(Instant, Address, u64)>,
+    /// The running replicas, with the time at which each last started or resumed.
+    running_since: SmallMap<Address, Instant>,
+    /// The lags of the running replicas, oldest first.
+    lags: BTreeSet<Lag>,
+    /// The replica and key of each lag that has exceeded the bound. One finding covers them all.
     reported: BTreeSet<(Address, u64)>,
     open_writes: OpenWrites,
     partition_detector: PartitionDetector,
     /// The key on which two sides of a partition differed at the last check.
     divergent_key: Option<u64>,
+    /// Whether replicas still lagged after the cluster had had time to recover from its last fault.
+    /// If so, the verdict stays `Stalled`.
     missed_recovery: bool,
 }
 
-impl Converges {
-    fn new(bounds: &Bounds, nodes: u16) -> Converges {
-        Converges {
-            within: bounds.progress_within,
+/// A replica that lacks a version of a key. Ordered by when the lag began.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Lag {
+    since: Instant,
+    replica: Address,
+    key: u64,
+}
+
+impl Oracle for Convergence {
+    fn kind(&self) -> &'static Kind {
+        &KIND
+    }
+
+    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        let now = record.at;
+
+        // Judge the state before applying `record`, because a deadline may have passed before it.
+        self.report_overdue_lags(record, out);
+        if self.partition_detector.is_check_due(now) {
+            self.check_partition(record, out);
+        }
+        // A finding becomes a lasting violation once the cluster has been settled for longer than
+        // the bound. The cluster is *settled* while faults and process states do not change, and no
+        // more nodes are faulty or stopped than it must tolerate.
+        if self.has_finding() && !self.missed_recovery && truth.settled_for(now) > self.bound {
+            self.missed_recovery = !self.is_lag_excused(truth);
+        }
+
+        self.apply(record, truth, out);
+    }
+
+    fn fork(&self) -> Box<dyn Oracle> {
+        Box::new(self.clone())
+    }
+
+    /// Returns a violation that has arisen since the last record, only because time has passed.
+    fn unended(&self, now: Instant) -> Option<Finding> {
+        let (lag, text) = if let Some(lag) = self.overdue_lags(now).next() {
+            (lag, self.describe_lag(lag))
+        } else {
+            let key = self.partitioned_key(now)?;
+            (self.oldest_lag_on(key)?, describe_partition(key))
+        };
+        let event = self.first_stored_event(lag)?;
+        Some(KIND.finding(now, event, Subject::World, &[event], text))
+    }
+
+    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
+    fn unforgiven(&self, _: Instant) -> bool {
+        self.missed_recovery
+    }
+
+    fn stalled(&self, now: Instant) -> bool {
+        self.missed_recovery
+            || self.overdue_lags(now).next().is_some()
+            || self.partitioned_key(now).is_some()
+    }
+}
+
+// Raising and clearing the finding.
+impl Convergence {
+    fn new(bounds: &Bounds, nodes: u16) -> Convergence {
+        Convergence {
+            bound: bounds.progress_within,
             honest: (1..=nodes).map(Address::Node).collect(),
             keys: OrdMap::new(),
-            up: (1..=nodes).map(|node| (Address::Node(node), Instant::ZERO)).collect(),
-            behind: BTreeSet::new(),
+            running_since: (1..=nodes).map(|node| (Address::Node(node), Instant::ZERO)).collect(),
+            lags: BTreeSet::new(),
             reported: BTreeSet::new(),
             open_writes: OpenWrites::default(),
             partition_detector: PartitionDetector::new(bounds.progress_within),
@@ -157,300 +162,378 @@ impl Converges {
         }
     }
 
-    /// Recomputes which replicas lag on `key`.
-    fn update_lagging(&mut self, record: &Record, key: u64, out: &mut Vec<Signal>) {
-        self.behind.retain(|(_, _, other)| *other != key);
-        let Some(key_state) = self.keys.get(&key) else { return };
-        let mut alike = true;
-        for (who, up) in &self.up {
-            if let Some((since, _)) = key_state.oldest_missing(*who) {
-                alike = false;
-                self.behind.insert((since.max(*up), *who, key));
-            } else if self.reported.remove(&(*who, key)) {
-                self.clear(record, out);
+    fn report_overdue_lags(&mut self, record: &Record, out: &mut Vec<Signal>) {
+        let overdue: Vec<Lag> = self.overdue_lags(record.at).collect();
+        for lag in overdue {
+            if !self.has_finding() {
+                self.raise(record, lag, self.describe_lag(lag), out);
             }
-        }
-        if let Some(key_state) = self.keys.get_mut(&key) {
-            key_state.lagging_since =
-                (!alike).then(|| key_state.lagging_since.unwrap_or(record.at));
+            self.reported.insert((lag.replica, lag.key));
         }
     }
 
-    /// Returns whether a running replica has the newest version of `key`.
-    fn is_up_with_newest(&self, key: u64) -> bool {
-        let Some(key_state) = self.keys.get(&key) else { return false };
-        let newest = key_state.stored_versions.values().max();
-        key_state
-            .stored_versions
-            .iter()
-            .any(|(who, held)| Some(held) == newest && self.up.contains_key(who))
-    }
-
-    /// Reports that the convergence violation has ended, unless a replica is still overdue or the
-    /// sides of a partition still differ.
-    fn clear(&self, record: &Record, out: &mut Vec<Signal>) {
-        if self.reported.is_empty() && self.divergent_key.is_none() {
-            out.push(KIND.cleared(record, Subject::World));
-        }
-    }
-
-    /// Returns the event that first stored the oldest version of `key` that replica `who` lacks.
-    fn missing_event(&self, who: Address, key: u64) -> Option<EventId> {
-        Some(self.keys.get(&key)?.oldest_missing(who)?.1)
-    }
-
-    /// Reports a violation because replica `who` lacks a version of `key`. A single finding covers
-    /// all replicas that lag at the same time.
-    fn raise(
-        &self,
-        record: &Record,
-        (who, key): (Address, u64),
-        text: String,
-        out: &mut Vec<Signal>,
-    ) {
-        let event = self.missing_event(who, key).unwrap_or(record.id);
-        out.push(KIND.raised(record, Subject::World, &[event], text));
-    }
-
-    fn describe_lag(&self, (since, who, key): (Instant, Address, u64)) -> String {
-        let rest = if self.is_up_with_newest(key) {
-            "although other replicas have it"
-        } else {
-            "and every replica that had it is down"
-        };
-        format!("{who} has lacked the latest version of k{key} since {since}, {rest}")
-    }
-
-    /// Returns a replica that lags on `key` because of a partition, and a description.
-    fn describe_partition(&self, key: u64) -> Option<((Address, u64), String)> {
-        let (_, who, _) = self.behind.iter().find(|(.., other)| *other == key)?;
-        Some(((*who, key), format!("the two sides of a partition have different values of k{key}")))
-    }
-
-    fn partitioned_key(&self, now: Instant) -> Option<u64> {
-        let since = |key: &u64| Some((self.keys.get(key)?.lagging_since?, *key));
-        let unlike = self.behind.iter().filter_map(|(.., key)| since(key));
-        self.partition_detector.longest_divergence(unlike, self.up.keys().copied(), now)
+    fn overdue_lags(&self, now: Instant) -> impl Iterator<Item = Lag> + '_ {
+        self.lags.iter().copied().take_while(move |lag| now.since(lag.since) >= self.bound)
     }
 
     /// Checks whether a partition has split the replicas into two diverging sides.
     fn check_partition(&mut self, record: &Record, out: &mut Vec<Signal>) {
-        let partitioned = self.partitioned_key(record.at);
-        let was = std::mem::replace(&mut self.divergent_key, partitioned);
-        if !self.reported.is_empty() || was.is_some() == partitioned.is_some() {
+        let had_finding = self.has_finding();
+        self.partition_detector.record_check(record.at);
+        self.divergent_key = self.partitioned_key(record.at);
+        // Raise or clear only if this check has changed whether there is a finding.
+        if self.has_finding() == had_finding {
             return;
         }
-        match partitioned.and_then(|key| self.describe_partition(key)) {
-            Some((lagging, text)) => self.raise(record, lagging, text, out),
-            None => self.clear(record, out),
+        match self.divergent_key.and_then(|key| self.oldest_lag_on(key)) {
+            Some(lag) => self.raise(record, lag, describe_partition(lag.key), out),
+            None => self.clear_if_converged(record, out),
         }
     }
 
-    fn record_stored(
-        &mut self,
-        record: &Record,
-        who: Address,
-        held: &StoredVersion,
-        out: &mut Vec<Signal>,
-    ) {
-        let nodes = self.honest.len();
-        self.keys.entry(held.key).or_default().record_stored(record, who, held.version, nodes);
-        self.update_lagging(record, held.key, out);
+    /// Returns the key that has differed the longest between the sides of a partition, if any.
+    fn partitioned_key(&self, now: Instant) -> Option<u64> {
+        let divergences = self.lags.iter().filter_map(|lag| {
+            let since = self.keys.get(&lag.key)?.lagging_since?;
+            Some(Divergence { since, key: lag.key })
+        });
+        let running = self.running_since.keys().copied();
+        self.partition_detector.longest_divergence(divergences, running, now)
     }
 
-    fn record_acknowledged(
-        &mut self,
-        record: &Record,
-        truth: &GroundTruth,
-        (key, version): (u64, Version),
-        out: &mut Vec<Signal>,
-    ) {
-        let writer = version.1;
-        let nodes = self.honest.len();
-        let Some(key_state) = self.keys.get_mut(&key) else { return };
-        key_state.acknowledged = key_state.acknowledged.max(Some(version));
-        // The writer may have crashed while its response was on the way.
-        if !is_alive(truth, writer)
-            && key_state.stored_versions.values().all(|held| *held < version)
-        {
-            key_state.record_stored(record, writer, version, nodes);
-            self.update_lagging(record, key, out);
-        }
-    }
-
-    fn on_crash(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let keys: Vec<u64> = self.keys.keys().copied().collect();
-        for key in keys {
-            if self
-                .keys
-                .get_mut(&key)
-                .is_some_and(|state| state.forget_unacknowledged(record, truth))
-            {
-                self.update_lagging(record, key, out);
-            }
-        }
+    fn oldest_lag_on(&self, key: u64) -> Option<Lag> {
+        self.lags.iter().find(|lag| lag.key == key).copied()
     }
 
     /// Returns whether a fault keeps the lagging replicas from catching up: it affects a running
     /// replica, or no running replica has the versions that they lack.
-    fn is_lag_excused(&self, truth: &GroundTruth, now: Instant) -> bool {
-        let mut keys = self.reported.iter().map(|(_, key)| *key).chain(self.divergent_key);
-        truth.stable_since().is_none()
-            && (self.up.keys().any(|who| truth.held_within(*who, now, Span::ZERO))
-                || !keys.any(|key| self.is_up_with_newest(key)))
+    fn is_lag_excused(&self, truth: &GroundTruth) -> bool {
+        // A stable cluster has no active fault and no stopped node, so it has no excuse.
+        if truth.stable_since().is_some() {
+            return false;
+        }
+        if self.running_since.keys().any(|replica| truth.is_faulty(*replica)) {
+            return true;
+        }
+        let mut lagging_keys = self.reported.iter().map(|(_, key)| *key).chain(self.divergent_key);
+        !lagging_keys.any(|key| self.is_newest_available(key))
     }
 
-    /// Replaces a node's state with what it recovered after a restart.
-    fn restore_replica(
-        &mut self,
-        record: &Record,
-        who: Address,
-        copies: &[StoredVersion],
-        out: &mut Vec<Signal>,
-    ) {
-        let keys: Vec<u64> = self.keys.keys().copied().collect();
-        for key in keys {
-            if let Some(key_state) = self.keys.get_mut(&key) {
-                let was = key_state.stored_versions.remove(&who);
-                // The replica may have lost data in the restart, so mark the newest version as not
-                // fully replicated again. Then drop any version that is newer than what the
-                // replicas still store, because it can no longer spread.
-                let newest =
-                    was.into_iter().chain(key_state.stored_versions.values().copied()).max();
-                if let Some(newest) = newest
-                    && key_state.unreplicated.is_empty()
-                {
-                    key_state.unreplicated.push((newest, record.at, record.id));
-                }
-                let still = key_state.stored_versions.values().copied().max();
-                key_state.unreplicated.retain(|(version, ..)| Some(*version) <= still);
-            }
-            self.update_lagging(record, key, out);
-        }
-        for held in copies {
-            self.record_stored(record, who, held, out);
+    /// Returns whether a running replica has the newest version of `key`.
+    fn is_newest_available(&self, key: u64) -> bool {
+        let Some(key_state) = self.keys.get(&key) else { return false };
+        let newest = key_state.newest_stored();
+        key_state.stored_versions.iter().any(|(replica, version)| {
+            Some(*version) == newest && self.running_since.contains_key(replica)
+        })
+    }
+
+    fn has_finding(&self) -> bool {
+        !self.reported.is_empty() || self.divergent_key.is_some()
+    }
+
+    fn raise(&self, record: &Record, lag: Lag, text: String, out: &mut Vec<Signal>) {
+        let event = self.first_stored_event(lag).unwrap_or(record.id);
+        out.push(KIND.raised(record, Subject::World, &[event], text));
+    }
+
+    /// Clears the finding, unless a replica is still overdue or the sides of a partition differ.
+    fn clear_if_converged(&self, record: &Record, out: &mut Vec<Signal>) {
+        if !self.has_finding() {
+            out.push(KIND.cleared(record, Subject::World));
         }
     }
 
-    fn on_process_state(
-        &mut self,
-        record: &Record,
-        who: Address,
-        process_state: ProcessState,
-        out: &mut Vec<Signal>,
-    ) {
-        if process_state == ProcessState::Up && self.honest.contains(&who) {
-            self.up.insert(who, record.at);
+    /// Returns the event that first stored the oldest version that the lagging replica lacks.
+    fn first_stored_event(&self, lag: Lag) -> Option<EventId> {
+        let first_stored = self.keys.get(&lag.key)?.oldest_missing(lag.replica)?;
+        Some(first_stored.event)
+    }
+
+    fn describe_lag(&self, lag: Lag) -> String {
+        let Lag { since, replica, key } = lag;
+        let availability = if self.is_newest_available(key) {
+            "although other replicas have it"
         } else {
-            self.up.remove(&who);
-        }
-        self.behind.retain(|(_, other, _)| *other != who);
-        let before = self.reported.len();
-        self.reported.retain(|(other, _)| *other != who);
-        if self.reported.len() < before {
-            self.clear(record, out);
-        }
-        if let Some(up) = self.up.get(&who) {
-            let lacking = self.keys.iter().filter_map(|(key, key_state)| {
-                let (since, _) = key_state.oldest_missing(who)?;
-                Some((since.max(*up), who, *key))
-            });
-            self.behind.extend(lacking);
-        }
-    }
-
-    /// Stops checking a Byzantine node, and stops expecting other replicas to receive versions that
-    /// only it stores.
-    fn exclude_byzantine_node(
-        &mut self,
-        record: &Record,
-        byzantine: Address,
-        out: &mut Vec<Signal>,
-    ) {
-        self.honest.remove(&byzantine);
-        self.on_process_state(record, byzantine, ProcessState::Down, out);
-        self.restore_replica(record, byzantine, &[], out);
-    }
-
-    fn overdue(&self, now: Instant) -> impl Iterator<Item = (Instant, Address, u64)> + '_ {
-        let late = move |(since, ..): &&(Instant, Address, u64)| now.since(*since) >= self.within;
-        self.behind.iter().take_while(late).copied()
+            "and every replica that had it is down"
+        };
+        format!("{replica} has lacked the latest version of k{key} since {since}, {availability}")
     }
 }
 
-impl Oracle for Converges {
-    fn kind(&self) -> &'static Kind {
-        &KIND
-    }
+fn describe_partition(key: u64) -> String {
+    format!("the two sides of a partition have different values of k{key}")
+}
 
-    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        // Before applying `record`, report each replica that has lagged for too long. This comes
-        // first because the replica's deadline passed before `record` occurred.
-        let overdue: Vec<_> = self.overdue(record.at).collect();
-        for (since, who, key) in overdue {
-            let first = self.reported.is_empty() && self.divergent_key.is_none();
-            if self.reported.insert((who, key)) && first {
-                self.raise(record, (who, key), self.describe_lag((since, who, key)), out);
-            }
+// Tracking what each replica stores. Any of these steps may end a lag, and so clear the finding.
+impl Convergence {
+    fn apply(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        if let Some(write) = self.open_writes.observe(record) {
+            self.record_acknowledged(record, truth, write.key, write.stored.version, out);
         }
-        if self.partition_detector.is_check_due(record.at) {
-            self.check_partition(record, out);
+        for node in newly_byzantine(record) {
+            self.exclude_byzantine_node(record, *node, out);
         }
-        let behind = !self.reported.is_empty() || self.divergent_key.is_some();
-        if behind && !self.missed_recovery && truth.settled_for(record.at) > self.within {
-            self.missed_recovery = !self.is_lag_excused(truth, record.at);
-        }
-        if let Some((key, write)) = self.open_writes.observe(record) {
-            self.record_acknowledged(record, truth, (key, write.version), out);
-        }
-        for byzantine in newly_byzantine(record) {
-            self.exclude_byzantine_node(record, *byzantine, out);
-        }
+
         match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Holds(held)), Some(who)) => {
-                self.partition_detector.record_write(who, held.version.1, record.at);
-                self.record_stored(record, who, held, out);
+            // The replica has stored a new version.
+            (EventKind::Noted(ProtocolEvent::Holds(stored)), Some(replica)) => {
+                let (_, writer) = stored.version;
+                self.partition_detector.record_write(replica, writer, record.at);
+                self.record_stored(record, replica, stored, out);
             }
-            (EventKind::Life(process_state), Some(who)) if who.is_node() => {
-                self.partition_detector.record_up(who, record.at);
-                self.on_process_state(record, who, *process_state, out);
+            // The replica has crashed, paused, restarted or resumed.
+            (EventKind::Life(process_state), Some(replica)) if replica.is_node() => {
+                self.partition_detector.record_up(replica, record.at);
+                self.on_process_state(record, replica, *process_state, out);
                 if *process_state == ProcessState::Down {
                     self.on_crash(record, truth, out);
                 }
             }
             _ => {}
         }
-        if let Some(reborn) = truth.just_restarted().filter(|who| self.honest.contains(who)) {
-            match &record.what {
-                EventKind::Noted(ProtocolEvent::Found(copies)) if record.who == Some(reborn) => {
-                    self.restore_replica(record, reborn, copies, out);
-                }
-                _ => self.restore_replica(record, reborn, &[], out),
+
+        // A restarted replica may have lost data, so replace its versions with those on its disk.
+        if let Some(replica) = truth.just_restarted()
+            && self.honest.contains(&replica)
+        {
+            self.forget_replica(record, replica, out);
+            for stored in recovered_versions(record, replica) {
+                self.record_stored(record, replica, stored, out);
             }
         }
     }
 
-    fn fork(&self) -> Box<dyn Oracle> {
-        Box::new(self.clone())
+    fn record_stored(
+        &mut self,
+        record: &Record,
+        replica: Address,
+        stored: &StoredVersion,
+        out: &mut Vec<Signal>,
+    ) {
+        let key_state = self.keys.entry(stored.key).or_default();
+        key_state.record_stored(record, replica, stored.version, self.honest.len());
+        self.update_lags(record, stored.key, out);
     }
 
-    fn unended(&self, now: Instant) -> Option<Finding> {
-        let ((who, key), text) = match self.overdue(now).next() {
-            Some(lag @ (_, who, key)) => ((who, key), self.describe_lag(lag)),
-            None => self.describe_partition(self.partitioned_key(now)?)?,
-        };
-        let event = self.missing_event(who, key)?;
-        Some(KIND.finding(now, event, Subject::World, &[event], text))
+    fn record_acknowledged(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        key: u64,
+        version: Version,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(key_state) = self.keys.get_mut(&key) else { return };
+        key_state.acknowledged = key_state.acknowledged.max(Some(version));
+
+        // If the writer crashed while its response was on the way, `on_crash` may have forgotten
+        // this version as unacknowledged. Track it again, since the client now relies on it.
+        let (_, writer) = version;
+        if !is_alive(truth, writer) && key_state.newest_stored() < Some(version) {
+            key_state.record_stored(record, writer, version, self.honest.len());
+            self.update_lags(record, key, out);
+        }
     }
 
-    fn unforgiven(&self, _: Instant) -> bool {
-        self.missed_recovery
+    /// Stops checking a Byzantine node, and stops expecting other replicas to receive versions that
+    /// only it stores.
+    fn exclude_byzantine_node(&mut self, record: &Record, node: Address, out: &mut Vec<Signal>) {
+        self.honest.remove(&node);
+        self.on_process_state(record, node, ProcessState::Down, out);
+        self.forget_replica(record, node, out);
     }
 
-    fn stalled(&self, now: Instant) -> bool {
-        self.missed_recovery
-            || self.overdue(now).next().is_some()
-            || self.partitioned_key(now).is_some()
+    /// Ends the lags of a replica that stops, and restarts those of one that starts or resumes.
+    fn on_process_state(
+        &mut self,
+        record: &Record,
+        replica: Address,
+        process_state: ProcessState,
+        out: &mut Vec<Signal>,
+    ) {
+        self.lags.retain(|lag| lag.replica != replica);
+        let reported_before = self.reported.len();
+        self.reported.retain(|(other, _)| *other != replica);
+        if self.reported.len() < reported_before {
+            self.clear_if_converged(record, out);
+        }
+
+        if process_state != ProcessState::Up || !self.honest.contains(&replica) {
+            self.running_since.remove(&replica);
+            return;
+        }
+        self.running_since.insert(replica, record.at);
+        for (&key, key_state) in &self.keys {
+            if let Some(first_stored) = key_state.oldest_missing(replica) {
+                self.lags.insert(Lag { since: first_stored.at.max(record.at), replica, key });
+            }
+        }
+    }
+
+    /// Stops expecting the unacknowledged versions that only crashed replicas have.
+    fn on_crash(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        let keys: Vec<u64> = self.keys.keys().copied().collect();
+        for key in keys {
+            let has_changed = self.keys[&key].forget_unacknowledged(record, truth);
+            if has_changed {
+                self.update_lags(record, key, out);
+            }
+        }
+    }
+
+    /// Forgets every version that `replica` stored.
+    fn forget_replica(&mut self, record: &Record, replica: Address, out: &mut Vec<Signal>) {
+        let keys: Vec<u64> = self.keys.keys().copied().collect();
+        for key in keys {
+            self.keys[&key].forget_replica(record, replica);
+            self.update_lags(record, key, out);
+        }
+    }
+
+    /// Recomputes which replicas lag on `key`.
+    fn update_lags(&mut self, record: &Record, key: u64, out: &mut Vec<Signal>) {
+        self.lags.retain(|lag| lag.key != key);
+        let Some(key_state) = self.keys.get(&key) else { return };
+
+        let mut has_lag = false;
+        for (&replica, &running_since) in &self.running_since {
+            if let Some(first_stored) = key_state.oldest_missing(replica) {
+                has_lag = true;
+                self.lags.insert(Lag { since: first_stored.at.max(running_since), replica, key });
+            } else if self.reported.remove(&(replica, key)) {
+                self.clear_if_converged(record, out);
+            }
+        }
+
+        let lagging_since = &mut self.keys[&key].lagging_since;
+        if has_lag {
+            lagging_since.get_or_insert(record.at);
+        } else {
+            *lagging_since = None;
+        }
+    }
+}
+
+/// Returns the versions that a replica found on its disk, given the first record after its restart.
+fn recovered_versions(record: &Record, replica: Address) -> &[StoredVersion] {
+    match &record.what {
+        EventKind::Noted(ProtocolEvent::Found(versions)) if record.who == Some(replica) => versions,
+        _ => &[],
+    }
+}
+
+fn is_alive(truth: &GroundTruth, node: Address) -> bool {
+    truth.member(node).is_some_and(Member::lives)
+}
+
+/// The replication state of one key. In comparisons, `None` is older than every version.
+#[derive(Clone, Debug, Default)]
+struct KeyState {
+    /// The version stored by each replica.
+    stored_versions: SmallMap<Address, Version>,
+    /// The versions that some replica lacks, in the order in which they were first stored.
+    unreplicated: Vec<Unreplicated>,
+    /// Time since which at least one running replica has been lagging on this key, without
+    /// interruption.
+    lagging_since: Option<Instant>,
+    /// The newest version that was acknowledged to a client.
+    acknowledged: Option<Version>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Unreplicated {
+    version: Version,
+    first_stored: TimedEvent,
+}
+
+impl KeyState {
+    fn record_stored(
+        &mut self,
+        record: &Record,
+        replica: Address,
+        version: Version,
+        replica_count: usize,
+    ) {
+        self.stored_versions.insert(replica, version);
+
+        // Start to track a version when the first replica stores it, unless a newer one is already
+        // on its way.
+        let is_on_another_replica = self
+            .stored_versions
+            .iter()
+            .any(|(other, other_version)| *other != replica && *other_version >= version);
+        if !is_on_another_replica && self.is_newer_than_unreplicated(version) {
+            self.add_unreplicated(record, version);
+            if self.unreplicated.len() > VERSIONS_MAX {
+                self.unreplicated.remove(1);
+            }
+        }
+
+        // Once every replica has the key, stop tracking the versions that all of them have reached.
+        if self.stored_versions.len() == replica_count {
+            let oldest_stored = self.stored_versions.values().min().copied();
+            self.unreplicated.retain(|entry| Some(entry.version) > oldest_stored);
+        }
+    }
+
+    /// Forgets the unacknowledged versions that only crashed replicas have. Returns whether there
+    /// were any. A replica reports its versions again if it restarts.
+    fn forget_unacknowledged(&mut self, record: &Record, truth: &GroundTruth) -> bool {
+        let alive = self.stored_versions.iter().filter(|(replica, _)| is_alive(truth, **replica));
+        let newest_alive = alive.map(|(_, version)| *version).max();
+        let newest_required = newest_alive.max(self.acknowledged);
+        if self.newest_stored() <= newest_required {
+            return false;
+        }
+
+        self.stored_versions.retain(|_, version| Some(*version) <= newest_required);
+        self.unreplicated.retain(|entry| Some(entry.version) <= newest_required);
+
+        // `record_stored` skips a version if a newer one is already tracked. The newer ones are
+        // gone now, so track the newest version that a live replica has.
+        if let Some(version) = newest_alive
+            && self.is_newer_than_unreplicated(version)
+        {
+            self.add_unreplicated(record, version);
+        }
+        true
+    }
+
+    fn forget_replica(&mut self, record: &Record, replica: Address) {
+        let newest_before = self.newest_stored();
+        self.stored_versions.remove(&replica);
+
+        // If all replicas had the newest version, it was no longer tracked. Track it again, because
+        // this replica may have lost it.
+        if let Some(version) = newest_before
+            && self.unreplicated.is_empty()
+        {
+            self.add_unreplicated(record, version);
+        }
+
+        // A version that is newer than what the replicas still store can no longer spread.
+        let newest_left = self.newest_stored();
+        self.unreplicated.retain(|entry| Some(entry.version) <= newest_left);
+    }
+
+    fn add_unreplicated(&mut self, record: &Record, version: Version) {
+        self.unreplicated.push(Unreplicated { version, first_stored: TimedEvent::of(record) });
+    }
+
+    fn is_newer_than_unreplicated(&self, version: Version) -> bool {
+        self.unreplicated.iter().all(|entry| entry.version < version)
+    }
+
+    fn newest_stored(&self) -> Option<Version> {
+        self.stored_versions.values().max().copied()
+    }
+
+    /// Returns when the oldest version that `replica` lacks was first stored.
+    fn oldest_missing(&self, replica: Address) -> Option<TimedEvent> {
+        let stored = self.stored_versions.get(&replica).copied();
+        let missing = self.unreplicated.iter().find(|entry| stored < Some(entry.version))?;
+        Some(missing.first_stored)
     }
 }
 

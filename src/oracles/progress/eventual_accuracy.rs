@@ -1,18 +1,20 @@
 //! Eventual accuracy: a failure detector eventually stops suspecting running nodes.
 //!
+//! A suspicion is *false* if both the observer and the suspect are running and not Byzantine.
 //! False suspicions are tolerated while faults are active, because any finite timeout causes some.
-//! The property is violated if one starts or persists after the system has been stable for longer
-//! than the bound, or if they continue until the end of the run.
+//! The property is violated if one starts or persists after the system has been free of faults for
+//! longer than a time bound, or if they continue until the end of the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::RECENT;
+use super::{RECENT, TimedEvent, is_recovery};
 use crate::oracles::display_names::{Headline, Property};
+use crate::oracles::finding::format_rounded;
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
-use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};
+use crate::sim::{Address, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -28,74 +30,49 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(EventualAccuracy::new(bounds)),
 };
 
+/// If several status headlines of one group apply at once, the one with the lowest rank is shown.
+const HEADLINE_RANK: u8 = 200;
+
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "eventual accuracy",
     violation: "lasting false suspicion",
     is_safety: false,
     class: None,
-    headline: Headline::ongoing(200, "SUSPECTED", "A running node is still suspected."),
+    headline: Headline::ongoing(HEADLINE_RANK, "SUSPECTED", "A running node is still suspected."),
 };
+
+/// An observer, and the node that it suspects.
+type Suspicion = (Address, Address);
 
 /// Tracks suspicions and the last time that one was false.
 #[derive(Clone, Debug)]
 struct EventualAccuracy {
-    within: Span,
-    /// The start of each (observer, suspect) suspicion.
-    suspicions: BTreeMap<(Address, Address), (Instant, EventId)>,
+    bound: Span,
+    /// The current suspicions, each with its start.
+    suspicions: BTreeMap<Suspicion, TimedEvent>,
     /// The nodes that have ever been Byzantine. Suspicions by or about them are ignored.
     byzantine: BTreeSet<Address>,
-    reported: BTreeSet<(Address, Address)>,
-    /// The most recent false suspicion, as ((observer, suspect), (start time, trace record)). It is
-    /// kept after it ends, so that the verdict can cite it.
-    latest_false_suspicion: Option<((Address, Address), (Instant, EventId))>,
-    wrong_at: Option<Instant>,
-    wrong_now: bool,
+    /// The false suspicions for which a finding has been raised and not yet cleared.
+    reported: BTreeSet<Suspicion>,
+    /// The most recent false suspicion. It is kept after it ends, so that the verdict can cite it.
+    latest_false_suspicion: Option<FalseSuspicion>,
+    /// The last time at which a false suspicion was active.
+    last_false_suspicion_at: Option<Instant>,
+    /// Whether a false suspicion was active after the last record.
+    has_false_suspicion: bool,
     /// The last time that a fault ended or a node came up.
     recovered_at: Option<Instant>,
+    /// Whether a suspicion was false after the cluster had had time to recover from its last fault.
+    /// If so, the verdict stays `Stalled`.
     missed_recovery: bool,
 }
 
-impl EventualAccuracy {
-    fn new(bounds: &Bounds) -> EventualAccuracy {
-        EventualAccuracy {
-            within: bounds.progress_within,
-            suspicions: BTreeMap::new(),
-            byzantine: BTreeSet::new(),
-            reported: BTreeSet::new(),
-            latest_false_suspicion: None,
-            wrong_at: None,
-            wrong_now: false,
-            recovered_at: None,
-            missed_recovery: false,
-        }
-    }
-
-    fn update_suspicions(&mut self, record: &Record) {
-        self.byzantine.extend(newly_byzantine(record));
-        if matches!(record.what, EventKind::Healed(_) | EventKind::Life(ProcessState::Up)) {
-            self.recovered_at = Some(record.at);
-        }
-        let Some(who) = record.who else { return };
-        match &record.what {
-            EventKind::Noted(ProtocolEvent::Suspects(target)) if *target != who => {
-                self.suspicions.entry((who, *target)).or_insert((record.at, record.id));
-            }
-            EventKind::Noted(ProtocolEvent::Trusts(target)) => {
-                self.suspicions.remove(&(who, *target));
-            }
-            EventKind::Life(ProcessState::Down) | EventKind::Booted => {
-                self.suspicions.retain(|(by, _), _| *by != who);
-            }
-            _ => {}
-        }
-    }
-}
-
-/// Returns whether a suspicion is false, which requires both nodes to be running.
-fn is_false_suspicion(truth: &GroundTruth, (who, target): (Address, Address)) -> bool {
-    let up = |who| truth.member(who).is_some_and(|member| member.life == ProcessState::Up);
-    up(who) && up(target)
+#[derive(Clone, Copy, Debug)]
+struct FalseSuspicion {
+    observer: Address,
+    suspect: Address,
+    start: TimedEvent,
 }
 
 impl Oracle for EventualAccuracy {
@@ -104,46 +81,29 @@ impl Oracle for EventualAccuracy {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        // `wrong_at` is the last time at which a false suspicion was active. If one was active
-        // after the previous record (`wrong_now`), it has lasted until this record.
-        if self.wrong_now {
-            self.wrong_at = Some(record.at);
+        // A false suspicion that was active after the previous record has lasted until this one.
+        if self.has_false_suspicion {
+            self.last_false_suspicion_at = Some(record.at);
         }
-        self.update_suspicions(record);
+        self.apply(record);
         if self.suspicions.is_empty() && self.reported.is_empty() {
-            self.wrong_now = false;
+            self.has_false_suspicion = false;
             return;
         }
-        let byzantine_nodes = &self.byzantine;
-        let honest = |(who, target): &(Address, Address)| {
-            !byzantine_nodes.contains(who) && !byzantine_nodes.contains(target)
-        };
-        let wrong = |pair: &(Address, Address)| honest(pair) && is_false_suspicion(truth, *pair);
-        let mistakes: Vec<_> = self.suspicions.keys().copied().filter(wrong).collect();
-        self.wrong_now = !mistakes.is_empty();
-        if self.wrong_now {
-            self.wrong_at = Some(record.at);
-            let since = mistakes.iter().map(|pair| (*pair, self.suspicions[pair]));
-            self.latest_false_suspicion = since.max_by_key(|(_, since)| *since);
+
+        let false_suspicions = self.false_suspicions(truth);
+        self.has_false_suspicion = !false_suspicions.is_empty();
+        if self.has_false_suspicion {
+            self.last_false_suspicion_at = Some(record.at);
+            self.latest_false_suspicion =
+                false_suspicions.iter().max_by_key(|suspicion| suspicion.start).copied();
         }
-        let active = std::mem::take(&mut self.reported);
-        for (who, target) in &active {
-            if !mistakes.contains(&(*who, *target)) {
-                out.push(KIND.cleared(record, Subject::Pair(*who, *target)));
-            }
-        }
-        self.reported = active.into_iter().filter(|pair| mistakes.contains(pair)).collect();
-        let stable = truth.stable_for(record.at);
-        if stable <= self.within {
-            return;
-        }
-        for (who, target) in mistakes {
-            self.missed_recovery = true;
-            if self.reported.insert((who, target)) {
-                let span = crate::oracles::finding::format_rounded(stable);
-                let text =
-                    format!("{who} suspects {target}, although there has been no fault for {span}");
-                out.push(KIND.raised(record, Subject::Pair(who, target), &[record.id], text));
+
+        self.clear_ended(record, &false_suspicions, out);
+        let fault_free_for = truth.stable_for(record.at);
+        if fault_free_for > self.bound {
+            for suspicion in false_suspicions {
+                self.report(record, suspicion, fault_free_for, out);
             }
         }
     }
@@ -152,29 +112,127 @@ impl Oracle for EventualAccuracy {
         Box::new(self.clone())
     }
 
+    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
     fn unforgiven(&self, _: Instant) -> bool {
         self.missed_recovery
     }
 
     fn stalled(&self, now: Instant) -> bool {
-        // False suspicions may come and go, so one that ended recently still counts, unless it
-        // ended within the bound of a recovery.
-        let is_excused =
-            |at: Instant| self.recovered_at.is_some_and(|it| at.since(it) <= self.within);
-        let lately = self.wrong_at.is_some_and(|at| now.since(at) < RECENT && !is_excused(at));
-        self.missed_recovery || self.wrong_now || lately
+        self.missed_recovery || self.has_false_suspicion || self.had_recent_false_suspicion(now)
     }
 
+    /// Returns the finding to cite if the run ends at `now` and none has been raised.
     fn unended(&self, now: Instant) -> Option<Finding> {
-        let ((who, target), (at, event)) =
-            self.latest_false_suspicion.filter(|_| self.stalled(now))?;
-        let text = match self.wrong_at {
-            Some(until) if !self.wrong_now => {
-                format!("{who} suspected {target}, which is running, until {until}")
+        if !self.stalled(now) {
+            return None;
+        }
+        let FalseSuspicion { observer, suspect, start } = self.latest_false_suspicion?;
+        let text = match self.last_false_suspicion_at {
+            Some(until) if !self.has_false_suspicion => {
+                format!("{observer} suspected {suspect}, which is running, until {until}")
             }
-            _ => format!("{who} still suspects {target}, which is running"),
+            _ => format!("{observer} still suspects {suspect}, which is running"),
         };
-        Some(KIND.finding(at, event, Subject::Pair(who, target), &[event], text))
+        let subject = Subject::Pair(observer, suspect);
+        Some(KIND.finding(start.at, start.event, subject, &[start.event], text))
+    }
+}
+
+impl EventualAccuracy {
+    fn new(bounds: &Bounds) -> EventualAccuracy {
+        EventualAccuracy {
+            bound: bounds.progress_within,
+            suspicions: BTreeMap::new(),
+            byzantine: BTreeSet::new(),
+            reported: BTreeSet::new(),
+            latest_false_suspicion: None,
+            last_false_suspicion_at: None,
+            has_false_suspicion: false,
+            recovered_at: None,
+            missed_recovery: false,
+        }
+    }
+
+    /// Updates the suspicions, the Byzantine nodes and the time of the last recovery from `record`.
+    fn apply(&mut self, record: &Record) {
+        self.byzantine.extend(newly_byzantine(record));
+        if is_recovery(record) {
+            self.recovered_at = Some(record.at);
+        }
+        let Some(node) = record.who else { return };
+        match &record.what {
+            EventKind::Noted(ProtocolEvent::Suspects(suspect)) if *suspect != node => {
+                self.suspicions.entry((node, *suspect)).or_insert(TimedEvent::of(record));
+            }
+            EventKind::Noted(ProtocolEvent::Trusts(suspect)) => {
+                self.suspicions.remove(&(node, *suspect));
+            }
+            // A node forgets its suspicions when it crashes or boots.
+            EventKind::Life(ProcessState::Down) | EventKind::Booted => {
+                self.suspicions.retain(|(observer, _), _| *observer != node);
+            }
+            _ => {}
+        }
+    }
+
+    /// Lists the suspicions in which both nodes are running and correct.
+    fn false_suspicions(&self, truth: &GroundTruth) -> Vec<FalseSuspicion> {
+        let is_correct = |node: Address| {
+            !self.byzantine.contains(&node)
+                && truth.member(node).is_some_and(|member| member.life == ProcessState::Up)
+        };
+        let mut false_suspicions = Vec::new();
+        for (&(observer, suspect), &start) in &self.suspicions {
+            if is_correct(observer) && is_correct(suspect) {
+                false_suspicions.push(FalseSuspicion { observer, suspect, start });
+            }
+        }
+        false_suspicions
+    }
+
+    /// Clears each reported suspicion that is not among those that are `still_false`.
+    fn clear_ended(
+        &mut self,
+        record: &Record,
+        still_false: &[FalseSuspicion],
+        out: &mut Vec<Signal>,
+    ) {
+        let ended = self.reported.extract_if(.., |&(observer, suspect)| {
+            !still_false.iter().any(|other| other.observer == observer && other.suspect == suspect)
+        });
+        for (observer, suspect) in ended {
+            out.push(KIND.cleared(record, Subject::Pair(observer, suspect)));
+        }
+    }
+
+    /// Reports a false suspicion that no fault explains, unless it has been reported already.
+    fn report(
+        &mut self,
+        record: &Record,
+        suspicion: FalseSuspicion,
+        fault_free_for: Span,
+        out: &mut Vec<Signal>,
+    ) {
+        self.missed_recovery = true;
+        let FalseSuspicion { observer, suspect, .. } = suspicion;
+        if self.reported.insert((observer, suspect)) {
+            let span = format_rounded(fault_free_for);
+            let text = format!(
+                "{observer} suspects {suspect}, although there has been no fault for {span}"
+            );
+            out.push(KIND.raised(record, Subject::Pair(observer, suspect), &[record.id], text));
+        }
+    }
+
+    /// Returns whether a false suspicion was active within `RECENT`. It still counts as a stall,
+    /// because false suspicions may come and go. It is excused if it ended within the bound after a
+    /// recovery, which is the time that the detector has to correct itself.
+    fn had_recent_false_suspicion(&self, now: Instant) -> bool {
+        let Some(last_active_at) = self.last_false_suspicion_at else { return false };
+        let is_excused = self
+            .recovered_at
+            .is_some_and(|recovered_at| last_active_at.since(recovered_at) <= self.bound);
+        now.since(last_active_at) < RECENT && !is_excused
     }
 }
 

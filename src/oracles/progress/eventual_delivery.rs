@@ -3,8 +3,8 @@
 //! A node that receives a newer version of the key counts as having the update. The time is
 //! measured from when the update is first stored, or from when a node that lacks it comes back up,
 //! whichever is later. No bound can hold during a partition or total message loss, so a delay is
-//! reported but tolerated while faults affect the nodes that have the update, or those that lack it.
-//! An update that is still missing at the end of the run is a violation.
+//! reported but tolerated while faults affect the nodes that have the update, or those that lack
+//! it. An update that is still missing at the end of the run is a violation.
 //!
 //! Two kinds of update need not arrive. One is a write that was never acknowledged, and that only
 //! crashed nodes had. The other is a delete of a key for which no running node has a value, since
@@ -13,24 +13,26 @@
 //! If both sides of a partition keep writing a key, each side's newer versions hide the updates
 //! that it missed. The oracle therefore also reports a key whose replicas keep differing while the
 //! sides exchange no updates, and a node that exchanges updates in one direction only.
-//! Nodes that overwrite a key before each other's updates arrive look the same, so these two checks
-//! apply only if something can block updates.
+//! Healthy nodes show the same symptoms if they overwrite a key before each other's updates arrive.
+//! These two checks therefore apply only if a fault or a setting can block updates (`Blocking`).
 
-use std::collections::{BTreeMap, BTreeSet};
+mod blocking;
+mod deliveries;
 
-use imbl::OrdMap;
+use std::collections::BTreeSet;
 
-use super::one_way_isolation::OneWayDetector;
-use super::open_writes::{OpenWrites, Stored, Version};
+use self::blocking::Blocking;
+use self::deliveries::Deliveries;
+use super::list_nodes;
+use super::one_way_isolation::{OneWayDetector, WaitingTo};
+use super::open_writes::{OpenWrites, Version};
 use super::partitioned_store::PartitionDetector;
 use crate::oracles::display_names::{Headline, Property};
+use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
-use crate::sim::{
-    Address, Direction, EventId, EventKind, FaultId, FaultPrimitive, Instant, NodeSelector,
-    ProcessState, ProtocolEvent, Record, Span, StoredVersion,
-};
+use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -46,48 +48,41 @@ pub static KIND: Kind = Kind {
     make: |bounds, nodes| Box::new(EventualDelivery::new(bounds, nodes)),
 };
 
+/// If several status headlines of one group apply at once, the one with the lowest rank is shown.
+const HEADLINE_RANK: u8 = 150;
+
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "eventual delivery",
     violation: "undelivered update",
     is_safety: false,
     class: None,
-    headline: Headline::ongoing(150, "UNDELIVERED", "Some nodes have not received the update."),
+    headline: Headline::ongoing(
+        HEADLINE_RANK,
+        "UNDELIVERED",
+        "Some nodes have not received the update.",
+    ),
 };
 
-/// Maximum number of nodes listed in a finding.
-const LISTED_NODES_MAX: usize = 5;
-
-/// The replication state of one key.
+/// Tracks the delivery of updates, and reports one undelivered update at a time.
 #[derive(Clone, Debug)]
-struct KeyState {
-    /// The newest version that was acknowledged, or that a node has which is not crashed.
-    newest: Stored,
-    /// The newest version that was acknowledged.
-    acknowledged: Stored,
-    /// The version stored by each node, by node index.
-    stored: Vec<Stored>,
-    /// The versions that some running node lacks, oldest first, each with the time from which its
-    /// delivery delay is measured.
-    undelivered_versions: Vec<(Version, Instant)>,
-    /// Time since which at least one node has lacked the newest version, without interruption.
-    lagging_since: Option<Instant>,
-}
-
-impl KeyState {
-    fn update_lagging_since(&mut self, now: Instant) {
-        let lags = !self.undelivered_versions.is_empty();
-        self.lagging_since = lags.then(|| self.lagging_since.unwrap_or(now));
-    }
-}
-
-/// A version of a key that has not yet reached every running node.
-#[derive(Clone, Copy, Debug)]
-struct PendingDelivery {
-    /// The event at which the version was first stored on any node.
-    event: EventId,
-    /// Number of running nodes that lack the version.
-    missing: u32,
+struct EventualDelivery {
+    bound: Span,
+    deliveries: Deliveries,
+    /// The nodes that have ever been Byzantine. Their state is unknown, and they need not receive
+    /// updates.
+    byzantine: BTreeSet<Address>,
+    open_writes: OpenWrites,
+    blocking: Blocking,
+    partition_detector: PartitionDetector,
+    one_way_detector: OneWayDetector,
+    /// The key on which two sides of a partition differed at the last check.
+    divergent_key: Option<u64>,
+    /// The key (as a `Subject::Key`) of the finding that has been raised and not yet cleared.
+    reported: Option<Subject>,
+    /// Whether an update was still overdue after the cluster had had time to recover from its last
+    /// fault. If so, the verdict stays `Stalled`.
+    missed_recovery: bool,
 }
 
 /// A key with an undelivered update.
@@ -107,412 +102,7 @@ enum Symptom {
     /// The key differs between the sides of a partition.
     Partitioned,
     /// No update has travelled in this direction at this node.
-    OneWay(Address, Direction),
-}
-
-/// Tracks the versions stored by each node.
-#[derive(Clone, Debug)]
-struct EventualDelivery {
-    within: Span,
-    up: Vec<bool>,
-    /// The nodes that have ever been Byzantine. Their state is unknown, and they need not receive
-    /// updates.
-    byzantine: BTreeSet<Address>,
-    running_count: u32,
-    keys: OrdMap<u64, KeyState>,
-    pending_deliveries: BTreeMap<(Instant, u64, Version), PendingDelivery>,
-    open_writes: OpenWrites,
-    partition_detector: PartitionDetector,
-    one_way_detector: OneWayDetector,
-    /// The active faults that can block updates between running nodes.
-    blocking_faults: BTreeSet<FaultId>,
-    /// For each impaired link between two single nodes, the active fault that impairs it.
-    link_faults: Vec<FaultId>,
-    /// The last time that a fault ended while updates could be blocked.
-    unblocked_at: Option<Instant>,
-    /// Whether the settings may have kept the nodes from gossiping.
-    was_gossip_off: bool,
-    /// The key on which two sides of a partition differed at the last check.
-    divergent_key: Option<u64>,
-    reported: Option<Subject>,
-    /// Whether an update was still overdue after the cluster had had time to recover from its last
-    /// fault. If so, the verdict stays `Stalled`.
-    missed_recovery: bool,
-}
-
-impl EventualDelivery {
-    fn new(bounds: &Bounds, nodes: u16) -> EventualDelivery {
-        EventualDelivery {
-            within: bounds.progress_within,
-            up: vec![true; usize::from(nodes)],
-            byzantine: BTreeSet::new(),
-            running_count: u32::from(nodes),
-            keys: OrdMap::new(),
-            pending_deliveries: BTreeMap::new(),
-            open_writes: OpenWrites::default(),
-            partition_detector: PartitionDetector::new(bounds.progress_within),
-            one_way_detector: OneWayDetector::default(),
-            blocking_faults: BTreeSet::new(),
-            link_faults: Vec::new(),
-            unblocked_at: None,
-            was_gossip_off: false,
-            divergent_key: None,
-            reported: None,
-            missed_recovery: false,
-        }
-    }
-
-    /// Lists the deliveries that have missed their deadline, oldest first.
-    fn overdue(
-        &self,
-        now: Instant,
-    ) -> impl Iterator<Item = (&(Instant, u64, Version), &PendingDelivery)> {
-        let pending = self.pending_deliveries.iter();
-        pending.take_while(move |((since, ..), _)| now.since(*since) >= self.within)
-    }
-
-    /// Returns whether a key's newest update is a delete, and no running node has a value for it.
-    fn is_deleted_everywhere(&self, key: u64) -> bool {
-        let KeyState { newest, stored, .. } = &self.keys[&key];
-        !newest.has_value && stored.iter().zip(&self.up).all(|(held, up)| !(*up && held.has_value))
-    }
-
-    /// Stops tracking the keys whose overdue deliveries would change nothing.
-    fn forget_deleted_keys(&mut self, now: Instant) {
-        loop {
-            let oldest = self.overdue(now).next().map(|((_, key, _), _)| *key);
-            let Some(key) = oldest.filter(|key| self.is_deleted_everywhere(*key)) else { return };
-            let Some(replicas) = self.keys.remove(&key) else { return };
-            for (version, since) in replicas.undelivered_versions {
-                self.pending_deliveries.remove(&(since, key, version));
-            }
-        }
-    }
-
-    /// Returns whether a healthy node lacks an update that another has had for the whole bound. A
-    /// node is healthy if it is running and no fault affects it.
-    fn is_overdue_between_healthy_nodes(&self, truth: &GroundTruth, now: Instant) -> bool {
-        let nodes = (1..=truth.nodes()).map(Address::Node);
-        let healthy: Vec<Address> = nodes
-            .filter(|who| self.up[who.index()] && !truth.held_within(*who, now, Span::ZERO))
-            .collect();
-        self.overdue(now).any(|((_, key, version), _)| {
-            let stored = &self.keys[key].stored;
-            let mut copies = healthy.iter().map(|who| stored[who.index()]);
-            copies.clone().any(|copy| copy.version >= *version && now.since(copy.at) >= self.within)
-                && copies.any(|copy| copy.version < *version)
-                && !self.is_deleted_everywhere(*key)
-        })
-    }
-
-    /// Returns the oldest overdue update. If no update is overdue, reports `divergent_key`, a key
-    /// on which the two sides of a partition disagree, or else a node that is isolated in one
-    /// direction.
-    fn oldest_overdue(&self, divergent_key: Option<u64>, now: Instant) -> Option<Undelivered> {
-        let oldest = self.overdue(now).find(|((_, key, _), _)| !self.is_deleted_everywhere(*key));
-        if let Some((&(since, key, version), due)) = oldest {
-            let symptom = Symptom::Overdue(version);
-            return Some(Undelivered { key, since, event: due.event, symptom });
-        }
-        if !self.may_be_blocked(now) {
-            return None;
-        }
-        if let Some(key) = divergent_key
-            && let Some(&KeyState { lagging_since: Some(since), newest, .. }) = self.keys.get(&key)
-        {
-            let event = newest.event;
-            return Some(Undelivered { key, since, event, symptom: Symptom::Partitioned });
-        }
-        let (who, way, wait) = self.one_way_detector.overdue(self.within, now)?;
-        let (key, event) = wait.update;
-        Some(Undelivered { key, since: wait.since, event, symptom: Symptom::OneWay(who, way) })
-    }
-
-    /// Returns whether something can block updates between running nodes, or did within the bound.
-    fn may_be_blocked(&self, now: Instant) -> bool {
-        self.was_gossip_off
-            || !self.blocking_faults.is_empty()
-            || self.can_links_isolate()
-            || self.unblocked_at.is_some_and(|at| now.since(at) < self.within)
-    }
-
-    /// Returns whether enough single links are impaired to cut a node off. Otherwise updates go
-    /// round them, because every node gossips with every other.
-    fn can_links_isolate(&self) -> bool {
-        !self.link_faults.is_empty() && self.link_faults.len() + 1 >= self.running_count as usize
-    }
-
-    fn update_blocking(&mut self, record: &Record, truth: &GroundTruth) {
-        self.was_gossip_off |= truth.facts.starts_without_gossip;
-        match &record.what {
-            EventKind::Pulled { fault, lever: primitive } => {
-                let leaves_updates_alone = matches!(
-                    **primitive,
-                    FaultPrimitive::Power { .. }
-                        | FaultPrimitive::Disk { .. }
-                        | FaultPrimitive::Clock { .. }
-                        | FaultPrimitive::Gray { .. }
-                        | FaultPrimitive::Content { .. }
-                        | FaultPrimitive::Early { .. }
-                );
-                let is_single_link = matches!(&**primitive, FaultPrimitive::Link { from, to, .. }
-                    if from.members().len() == 1 && to.members().len() == 1);
-                if is_single_link {
-                    self.link_faults.push(*fault);
-                } else if !leaves_updates_alone {
-                    self.blocking_faults.insert(*fault);
-                }
-            }
-            EventKind::Healed(fault) => {
-                let was_isolating = self.link_faults.contains(fault) && self.can_links_isolate();
-                self.link_faults.retain(|other| other != fault);
-                if self.blocking_faults.remove(fault) || was_isolating {
-                    self.unblocked_at = Some(record.at);
-                }
-            }
-            EventKind::Switched { switch: "rumours" | "anti_entropy", on: false } => {
-                self.was_gossip_off = true;
-            }
-            _ => {}
-        }
-    }
-
-    /// Lists the running nodes that lack an update which at least half of the nodes have, and those
-    /// whose own update no other node has. Other updates may simply be on their way.
-    fn waiting_nodes(&self) -> Vec<(Address, Direction, (u64, EventId))> {
-        let mut waiting = Vec::new();
-        for (&(_, key, version), due) in &self.pending_deliveries {
-            if self.is_deleted_everywhere(key) {
-                continue;
-            }
-            let stored = &self.keys[&key].stored;
-            let writer = version.1;
-            let mut running =
-                (1..).map(Address::Node).zip(stored).filter(|(who, _)| self.up[who.index()]);
-            if due.missing * 2 <= self.running_count {
-                let lacking = running.filter(|(_, held)| held.version < version);
-                waiting.extend(lacking.map(|(who, _)| (who, Direction::Receive, (key, due.event))));
-            } else if due.missing + 1 == self.running_count
-                && running.any(|(who, held)| who == writer && held.version == version)
-            {
-                waiting.push((writer, Direction::Send, (key, due.event)));
-            }
-        }
-        waiting
-    }
-
-    fn partitioned_key(&self, now: Instant) -> Option<u64> {
-        let unlike =
-            self.keys.iter().filter_map(|(key, replicas)| Some((replicas.lagging_since?, *key)));
-        let up = (1..).map(Address::Node).zip(&self.up).filter(|(_, up)| **up);
-        self.partition_detector.longest_divergence(unlike, up.map(|(who, _)| who), now)
-    }
-
-    fn record_stored(&mut self, record: &Record, index: usize, held: &StoredVersion) {
-        let (key, stored) = (held.key, Stored::new(held, record));
-        if index >= self.up.len() {
-            return;
-        }
-        let nodes = self.up.len();
-        let blank = || KeyState {
-            newest: Stored::NOTHING,
-            acknowledged: Stored::NOTHING,
-            stored: vec![Stored::NOTHING; nodes],
-            undelivered_versions: Vec::new(),
-            lagging_since: None,
-        };
-        let replicas = self.keys.entry(key).or_insert_with(blank);
-        let before = std::mem::replace(&mut replicas.stored[index], stored);
-        let (is_newest, lagging_since) =
-            (stored.version > replicas.newest.version, replicas.lagging_since);
-        if self.up[index] {
-            self.update_missing_counts(key, before.version, stored.version, record.at);
-        }
-        if is_newest {
-            // The node may have caught up and overtaken the others at once, with no interruption.
-            self.keys[&key].lagging_since = lagging_since;
-            self.set_newest(key, stored, record.at);
-        }
-    }
-
-    fn record_acknowledged(&mut self, key: u64, write: Stored, now: Instant) {
-        let Some(replicas) = self.keys.get_mut(&key) else { return };
-        if write.version > replicas.acknowledged.version {
-            replicas.acknowledged = write;
-        }
-        // The writer may have crashed while its response was on the way.
-        if write.version > replicas.newest.version {
-            self.set_newest(key, write, now);
-        }
-    }
-
-    /// Forgets what a crashed node stored for `key`. It reports that again if it restarts.
-    fn record_lost(&mut self, key: u64, index: usize, now: Instant) {
-        let Some(replicas) = self.keys.get_mut(&key) else { return };
-        let lost = std::mem::replace(&mut replicas.stored[index], Stored::NOTHING);
-        if lost.version == replicas.newest.version
-            && lost.version > replicas.acknowledged.version
-            && let Some(left) = replicas
-                .stored
-                .iter()
-                .chain([&replicas.acknowledged])
-                .max_by_key(|copy| copy.version)
-            && left.version < lost.version
-        {
-            let left = *left;
-            self.set_newest(key, left, now);
-        }
-    }
-
-    /// Makes `newest` the version that every running node must receive, and awaits no later one.
-    fn set_newest(&mut self, key: u64, newest: Stored, now: Instant) {
-        let Some(replicas) = self.keys.get_mut(&key) else { return };
-        replicas.newest = newest;
-        let undelivered = &mut replicas.undelivered_versions;
-        while let Some((version, since)) = undelivered.pop_if(|(it, _)| *it > newest.version) {
-            self.pending_deliveries.remove(&(since, key, version));
-        }
-        let running = replicas.stored.iter().zip(&self.up).filter(|(_, up)| **up);
-        let missing = running.filter(|(held, _)| held.version < newest.version).count() as u32;
-        if missing > 0 && undelivered.last().is_none_or(|(it, _)| *it < newest.version) {
-            undelivered.push((newest.version, now));
-            let due = PendingDelivery { event: newest.event, missing };
-            self.pending_deliveries.insert((now, key, newest.version), due);
-        }
-        replicas.update_lagging_since(now);
-    }
-
-    /// Updates how many nodes lack each version of `key`, after one running node's version changes
-    /// from `before` to `after`.
-    fn update_missing_counts(&mut self, key: u64, before: Version, after: Version, now: Instant) {
-        let Some(replicas) = self.keys.get_mut(&key) else { return };
-        if before == after {
-            return;
-        }
-        let Stored { version: newest, event, .. } = replicas.newest;
-        if after < newest && replicas.undelivered_versions.last().is_none_or(|(v, _)| *v < newest) {
-            replicas.undelivered_versions.push((newest, now));
-            self.pending_deliveries
-                .insert((now, key, newest), PendingDelivery { event, missing: 0 });
-        }
-        let (low, high) = (before.min(after), before.max(after));
-        for (version, since) in
-            replicas.undelivered_versions.iter().filter(|(v, _)| (low..=high).contains(v))
-        {
-            let Some(due) = self.pending_deliveries.get_mut(&(*since, key, *version)) else {
-                continue;
-            };
-            if *version > low {
-                due.missing = if after > before { due.missing - 1 } else { due.missing + 1 };
-            }
-        }
-        let all = &mut self.pending_deliveries;
-        replicas.undelivered_versions.retain(|(version, since)| {
-            let at = (*since, key, *version);
-            let lacked = all.get(&at).is_some_and(|due| due.missing > 0);
-            if !lacked {
-                all.remove(&at);
-            }
-            lacked
-        });
-        replicas.update_lagging_since(now);
-    }
-
-    fn on_process_state(&mut self, who: Address, lifetime: ProcessState, now: Instant) {
-        let lifetime = if self.byzantine.contains(&who) { ProcessState::Down } else { lifetime };
-        let index = who.index();
-        let Some(up) = self.up.get_mut(index) else { return };
-        let was = std::mem::replace(up, lifetime == ProcessState::Up);
-        let keys: Vec<u64> = self.keys.keys().copied().collect();
-        if was && lifetime != ProcessState::Up {
-            self.running_count -= 1;
-            for key in &keys {
-                let (held, newest) = self.stored_and_newest(*key, index);
-                self.update_missing_counts(*key, held, newest.max(held), now);
-            }
-        }
-        if lifetime == ProcessState::Down {
-            for key in &keys {
-                self.record_lost(*key, index, now);
-            }
-        }
-        if !was && lifetime == ProcessState::Up {
-            self.running_count += 1;
-            self.partition_detector.record_up(who, now);
-            for key in &keys {
-                let (held, newest) = self.stored_and_newest(*key, index);
-                self.update_missing_counts(*key, newest.max(held), held, now);
-            }
-        }
-    }
-
-    fn stored_and_newest(&self, key: u64, index: usize) -> (Version, Version) {
-        let replicas = &self.keys[&key];
-        (replicas.stored[index].version, replicas.newest.version)
-    }
-
-    fn update_state(&mut self, record: &Record) {
-        if matches!(record.what, EventKind::Healed(_) | EventKind::Life(_)) {
-            self.one_way_detector.reset();
-        }
-        if let EventKind::Pulled { lever: primitive, .. } = &record.what
-            && let FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } =
-                &**primitive
-        {
-            for byzantine in byzantine_nodes {
-                self.byzantine.insert(*byzantine);
-                self.on_process_state(*byzantine, ProcessState::Down, record.at);
-            }
-        }
-        if let Some((key, write)) = self.open_writes.observe(record) {
-            self.record_acknowledged(key, write, record.at);
-        }
-        let Some(who) = record.who.filter(|who| who.is_node()) else { return };
-        match &record.what {
-            EventKind::Noted(ProtocolEvent::Holds(held)) => {
-                self.partition_detector.record_write(who, held.version.1, record.at);
-                self.one_way_detector.record_write(who, held.version.1);
-                self.record_stored(record, who.index(), held);
-            }
-            EventKind::Noted(ProtocolEvent::Found(replicas)) => {
-                replicas.iter().for_each(|held| self.record_stored(record, who.index(), held));
-            }
-            EventKind::Life(lifetime) => self.on_process_state(who, *lifetime, record.at),
-            _ => {}
-        }
-    }
-
-    /// Describes an undelivered update.
-    fn describe(&self, unmet: Undelivered) -> String {
-        let Undelivered { key, since, symptom, .. } = unmet;
-        match symptom {
-            Symptom::Overdue(version) => self.describe_overdue(key, version, since),
-            Symptom::Partitioned => format!(
-                "replicas of k{key} on the two sides of a partition have differed since {since}"
-            ),
-            Symptom::OneWay(who, Direction::Receive) => {
-                format!("{who} has received no update from another node since {since}")
-            }
-            Symptom::OneWay(who, Direction::Send) => {
-                format!("no update written at {who} has reached another node since {since}")
-            }
-        }
-    }
-
-    fn describe_overdue(&self, key: u64, version: Version, since: Instant) -> String {
-        let held = self.keys.get(&key).map(|replicas| replicas.stored.iter());
-        let up = held.into_iter().flatten().zip(&self.up).zip(1..);
-        let lack = up.filter(|((held, up), _)| **up && held.version < version);
-        let names: Vec<String> = lack.map(|(_, k)| Address::Node(k).to_string()).collect();
-        let (missing, more) =
-            (names.len(), if names.len() > LISTED_NODES_MAX { ", …" } else { "" });
-        let named = names[..missing.min(LISTED_NODES_MAX)].join(", ");
-        format!(
-            "an update of k{key} has been missing on {missing} of {} nodes ({named}{more}) since \
-             {since}",
-            self.running_count
-        )
-    }
+    OneWay(Address, WaitingTo),
 }
 
 impl Oracle for EventualDelivery {
@@ -522,53 +112,205 @@ impl Oracle for EventualDelivery {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let now = record.at;
+        // The partition and one-way checks scan many nodes, so they run only at intervals.
         let is_check_due = self.partition_detector.is_check_due(now);
         if is_check_due {
             // Sample first, since it is the state before `record` that has lasted until now.
-            self.one_way_detector.sample(self.waiting_nodes(), now);
+            self.one_way_detector.sample(self.deliveries.waiters(), now);
         }
-        self.update_blocking(record, truth);
-        self.update_state(record);
-        self.forget_deleted_keys(now);
+
+        self.apply(record, truth);
         if is_check_due {
+            self.partition_detector.record_check(now);
             self.divergent_key = self.partitioned_key(now);
         }
-        let unmet = self.oldest_overdue(self.divergent_key, now);
-        if unmet.is_some() && !self.missed_recovery && truth.settled_for(now) > self.within {
-            self.missed_recovery = truth.stable_since().is_some()
-                || (is_check_due && self.is_overdue_between_healthy_nodes(truth, now));
+
+        let undelivered = self.find_undelivered(self.divergent_key, now);
+        // A delay becomes a lasting violation once the cluster has been settled for longer than the
+        // bound. The cluster is *settled* while faults and process states do not change, and no
+        // more nodes are faulty or stopped than it must tolerate. If a fault or a stopped node
+        // remains, the update must also be overdue between two nodes that no fault affects.
+        if undelivered.is_some() && !self.missed_recovery && truth.settled_for(now) > self.bound {
+            let is_fault_free = truth.stable_since().is_some();
+            self.missed_recovery = is_fault_free
+                || (is_check_due && self.deliveries.is_overdue_between_healthy_nodes(truth, now));
         }
-        match (unmet, self.reported) {
-            (None, Some(subject)) => {
-                self.reported = None;
-                out.push(KIND.cleared(record, subject));
-            }
-            (Some(unmet), None) => {
-                let subject = Subject::Key(unmet.key);
-                self.reported = Some(subject);
-                out.push(KIND.raised(record, subject, &[unmet.event], self.describe(unmet)));
-            }
-            _ => {}
-        }
+        self.report(record, undelivered, out);
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
 
+    /// Returns a violation that has arisen since the last record, only because time has passed.
     fn unended(&self, now: Instant) -> Option<Finding> {
-        let unmet = self.oldest_overdue(self.partitioned_key(now), now)?;
-        let (subject, event) = (Subject::Key(unmet.key), unmet.event);
-        Some(KIND.finding(now, event, subject, &[event], self.describe(unmet)))
+        let update = self.find_undelivered(self.partitioned_key(now), now)?;
+        let text = self.describe(update);
+        Some(KIND.finding(now, update.event, Subject::Key(update.key), &[update.event], text))
     }
 
+    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
     fn unforgiven(&self, _: Instant) -> bool {
         self.missed_recovery
     }
 
     fn stalled(&self, now: Instant) -> bool {
-        let unmet = || self.oldest_overdue(self.partitioned_key(now), now).is_some();
-        self.reported.is_some() || self.missed_recovery || unmet()
+        self.reported.is_some()
+            || self.missed_recovery
+            || self.find_undelivered(self.partitioned_key(now), now).is_some()
+    }
+}
+
+impl EventualDelivery {
+    fn new(bounds: &Bounds, nodes: u16) -> EventualDelivery {
+        let bound = bounds.progress_within;
+        EventualDelivery {
+            bound,
+            deliveries: Deliveries::new(nodes, bound),
+            byzantine: BTreeSet::new(),
+            open_writes: OpenWrites::default(),
+            blocking: Blocking::default(),
+            partition_detector: PartitionDetector::new(bound),
+            one_way_detector: OneWayDetector::default(),
+            divergent_key: None,
+            reported: None,
+            missed_recovery: false,
+        }
+    }
+
+    fn apply(&mut self, record: &Record, truth: &GroundTruth) {
+        self.blocking.observe(record, truth, self.deliveries.running_count());
+        if matches!(record.what, EventKind::Healed(_) | EventKind::Life(_)) {
+            self.one_way_detector.reset();
+        }
+        for node in newly_byzantine(record) {
+            self.byzantine.insert(*node);
+            self.on_process_state(*node, ProcessState::Down, record.at);
+        }
+        if let Some(write) = self.open_writes.observe(record) {
+            self.deliveries.record_acknowledged(write.key, write.stored, record.at);
+        }
+        if let Some(node) = record.who
+            && node.is_node()
+        {
+            self.on_node_event(record, node);
+        }
+        self.deliveries.forget_deleted_keys(record.at);
+    }
+
+    /// Handles a record in which a node stores versions or changes its process state.
+    fn on_node_event(&mut self, record: &Record, node: Address) {
+        match &record.what {
+            // The node has stored a new version.
+            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+                let (_, writer) = stored.version;
+                self.partition_detector.record_write(node, writer, record.at);
+                self.one_way_detector.record_write(node, writer);
+                self.deliveries.record_stored(record, node, stored);
+            }
+            // The node reports all the versions that it has, as it does after a restart.
+            EventKind::Noted(ProtocolEvent::Found(recovered)) => {
+                for stored in recovered.iter() {
+                    self.deliveries.record_stored(record, node, stored);
+                }
+            }
+            EventKind::Life(state) => self.on_process_state(node, *state, record.at),
+            _ => {}
+        }
+    }
+
+    /// Records that a node has crashed, paused, restarted or resumed. A Byzantine node always
+    /// counts as crashed.
+    fn on_process_state(&mut self, node: Address, state: ProcessState, now: Instant) {
+        let state = if self.byzantine.contains(&node) { ProcessState::Down } else { state };
+        let was_running = self.deliveries.is_running(node);
+        self.deliveries.record_process_state(node, state, now);
+        if !was_running && self.deliveries.is_running(node) {
+            self.partition_detector.record_up(node, now);
+        }
+    }
+
+    /// Returns the key that has differed the longest between the sides of a partition, if any.
+    fn partitioned_key(&self, now: Instant) -> Option<u64> {
+        let divergences = self.deliveries.divergences();
+        self.partition_detector.longest_divergence(
+            divergences,
+            self.deliveries.running_nodes(),
+            now,
+        )
+    }
+
+    /// Returns the update to report, if any. In order of preference, that is:
+    ///
+    /// - the oldest overdue update,
+    /// - an update of `divergent_key`, on which the two sides of a partition disagree, or
+    /// - an update that a node cannot receive or send.
+    fn find_undelivered(&self, divergent_key: Option<u64>, now: Instant) -> Option<Undelivered> {
+        if let Some((id, delivery)) = self.deliveries.oldest_overdue(now) {
+            let symptom = Symptom::Overdue(id.version);
+            return Some(Undelivered {
+                key: id.key,
+                since: id.since,
+                event: delivery.event,
+                symptom,
+            });
+        }
+        if !self.blocking.is_possible(self.deliveries.running_count(), self.bound, now) {
+            return None;
+        }
+
+        if let Some(key) = divergent_key
+            && let Some(key_state) = self.deliveries.key_state(key)
+            && let Some(since) = key_state.lagging_since
+        {
+            let event = key_state.newest.event;
+            return Some(Undelivered { key, since, event, symptom: Symptom::Partitioned });
+        }
+
+        let wait = self.one_way_detector.overdue(self.bound, now)?;
+        let waiter = wait.waiter;
+        let symptom = Symptom::OneWay(waiter.node, waiter.direction);
+        Some(Undelivered { key: waiter.key, since: wait.since, event: waiter.event, symptom })
+    }
+
+    /// Raises a finding for the first undelivered update, and clears it once there is none.
+    fn report(&mut self, record: &Record, undelivered: Option<Undelivered>, out: &mut Vec<Signal>) {
+        match (undelivered, self.reported) {
+            (None, Some(subject)) => {
+                self.reported = None;
+                out.push(KIND.cleared(record, subject));
+            }
+            (Some(update), None) => {
+                let subject = Subject::Key(update.key);
+                self.reported = Some(subject);
+                out.push(KIND.raised(record, subject, &[update.event], self.describe(update)));
+            }
+            _ => {}
+        }
+    }
+
+    fn describe(&self, update: Undelivered) -> String {
+        let Undelivered { key, since, symptom, .. } = update;
+        match symptom {
+            Symptom::Overdue(version) => {
+                let lacking = self.deliveries.nodes_lacking(key, version);
+                format!(
+                    "an update of k{key} has been missing on {} of {} nodes ({}) since {since}",
+                    lacking.len(),
+                    self.deliveries.running_count(),
+                    list_nodes(&lacking)
+                )
+            }
+            Symptom::Partitioned => format!(
+                "replicas of k{key} on the two sides of a partition have differed since {since}"
+            ),
+            Symptom::OneWay(node, WaitingTo::Receive) => {
+                format!("{node} has received no update from another node since {since}")
+            }
+            Symptom::OneWay(node, WaitingTo::Send) => {
+                format!("no update written at {node} has reached another node since {since}")
+            }
+        }
     }
 }
 

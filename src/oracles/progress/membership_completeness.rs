@@ -3,21 +3,24 @@
 //!
 //! The time is measured from the crash, or from when a node that does not know of the crash comes
 //! up, whichever is later.
+//!
+//! An *observer* is a running node that has never been Byzantine. A *target* is the node that an
+//! observer declares dead. The oracle reports one undetected crash at a time, starting with the
+//! oldest.
 
 use std::collections::BTreeSet;
 
 use imbl::{OrdMap, OrdSet};
 
+use super::TimedEvent;
 use crate::english;
 use crate::oracles::display_names::{Headline, Property};
+use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
 use crate::sim::collections::SmallMap;
-use crate::sim::{
-    Address, EventId, EventKind, FaultPrimitive, Instant, NodeSelector, ProcessState,
-    ProtocolEvent, Record, Span,
-};
+use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -33,161 +36,49 @@ pub static KIND: Kind = Kind {
     make: |bounds, nodes| Box::new(Completeness::new(bounds, nodes)),
 };
 
+/// If several status headlines of one group apply at once, the one with the lowest rank is shown.
+const HEADLINE_RANK: u8 = 170;
+
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "completeness",
     violation: "undetected crash",
     is_safety: false,
     class: None,
-    headline: Headline::ongoing(170, "UNDETECTED", "A crash has not been detected."),
+    headline: Headline::ongoing(HEADLINE_RANK, "UNDETECTED", "A crash has not been detected."),
 };
 
 /// Tracks the crashed nodes and which nodes have declared them dead.
 #[derive(Clone, Debug)]
 struct Completeness {
-    within: Span,
+    bound: Span,
     /// The running nodes that have never been Byzantine.
-    up: OrdSet<Address>,
+    observers: OrdSet<Address>,
     /// The nodes that have ever been Byzantine. Their membership views are ignored.
     byzantine: BTreeSet<Address>,
-    /// For each node, the running nodes that have declared it dead.
+    /// For each node, the observers that have declared it dead.
     declared_dead_by: SmallMap<Address, OrdSet<Address>>,
-    /// The crashed nodes that some running node has not yet declared dead, ordered by when the wait
-    /// for that declaration began.
-    undetected_crashes: OrdMap<(Instant, Address), EventId>,
-    /// For each crashed node, when the wait for its death to be declared began, and its crash
-    /// event.
-    down: SmallMap<Address, (Instant, EventId)>,
-    /// The time of each node's last crash. The wait restarts if another node comes up later.
-    crashed_at: SmallMap<Address, Instant>,
+    crashes: SmallMap<Address, Crash>,
+    /// The crashed nodes that some observer has not yet declared dead, each with its crash event.
+    /// Keyed by `Crash::undetected_since` and the node, so that the oldest comes first.
+    undetected: OrdMap<(Instant, Address), EventId>,
     /// For each paused node, the nodes that it had declared dead. These declarations count again
     /// when it resumes.
     paused: SmallMap<Address, Vec<Address>>,
+    /// The crashed node (as a `Subject::Node`) that has been reported and not yet cleared.
     reported: Option<Subject>,
     /// Whether a crash was still undetected after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
     missed_recovery: bool,
 }
 
-impl Completeness {
-    fn new(bounds: &Bounds, nodes: u16) -> Completeness {
-        Completeness {
-            within: bounds.progress_within,
-            up: (1..=nodes).map(Address::Node).collect(),
-            byzantine: BTreeSet::new(),
-            declared_dead_by: SmallMap::new(),
-            undetected_crashes: OrdMap::new(),
-            down: SmallMap::new(),
-            crashed_at: SmallMap::new(),
-            paused: SmallMap::new(),
-            reported: None,
-            missed_recovery: false,
-        }
-    }
-
-    fn unaware_node_count(&self, target: Address) -> usize {
-        self.up.len() - self.declared_dead_by.get(&target).map_or(0, OrdSet::len)
-    }
-
-    /// Starts or cancels the deadline for declaring the crashed node `target` dead. The deadline is
-    /// cancelled once every running node has made that declaration. A deadline that is already
-    /// running is not restarted.
-    fn update_deadline(&mut self, target: Address, now: Instant) {
-        let Some((since, event)) = self.down.get(&target).copied() else { return };
-        if self.unaware_node_count(target) == 0 {
-            self.undetected_crashes.remove(&(since, target));
-        } else if !self.undetected_crashes.contains_key(&(since, target)) {
-            self.down.insert(target, (now, event));
-            self.undetected_crashes.insert((now, target), event);
-        }
-    }
-
-    fn declare_dead(&mut self, who: Address, target: Address, now: Instant) {
-        if self.up.contains(&who) {
-            self.declared_dead_by.entry(target).or_default().insert(who);
-            self.update_deadline(target, now);
-        }
-    }
-
-    fn retract_declaration(&mut self, who: Address, target: Address, now: Instant) {
-        if let Some(by) = self.declared_dead_by.get_mut(&target) {
-            by.remove(&who);
-            self.update_deadline(target, now);
-        }
-    }
-
-    /// Discards the death declarations made by `who`, because it has stopped or become Byzantine.
-    /// Returns the nodes that it had declared dead.
-    fn discard_declarations(&mut self, who: Address, now: Instant) -> Vec<Address> {
-        let by_it = self.declared_dead_by.iter().filter(|(_, by)| by.contains(&who));
-        let declared_dead: Vec<Address> = by_it.map(|(target, _)| *target).collect();
-        for target in &declared_dead {
-            self.retract_declaration(who, *target, now);
-        }
-        declared_dead
-    }
-
-    fn update_all_deadlines(&mut self, now: Instant) {
-        let down: Vec<Address> = self.down.keys().copied().collect();
-        for target in down {
-            self.update_deadline(target, now);
-        }
-    }
-
-    fn on_process_state(&mut self, record: &Record, who: Address, process_state: ProcessState) {
-        let now = record.at;
-        if let Some((since, _)) = self.down.remove(&who) {
-            self.undetected_crashes.remove(&(since, who));
-        }
-        match process_state {
-            ProcessState::Up if self.byzantine.contains(&who) => {}
-            ProcessState::Up => {
-                self.up.insert(who);
-                for target in self.paused.remove(&who).unwrap_or_default() {
-                    self.declare_dead(who, target, now);
-                }
-            }
-            // A paused node cannot detect crashes, so it is not counted until it resumes.
-            ProcessState::Paused => {
-                let declared_dead = self.discard_declarations(who, now);
-                self.paused.insert(who, declared_dead);
-                self.up.remove(&who);
-            }
-            ProcessState::Down => {
-                self.discard_declarations(who, now);
-                self.paused.remove(&who);
-                self.up.remove(&who);
-                self.down.insert(who, (now, record.id));
-                self.crashed_at.insert(who, now);
-            }
-        }
-        self.update_all_deadlines(now);
-    }
-
-    fn exclude_byzantine_nodes(&mut self, primitive: &FaultPrimitive, now: Instant) {
-        if let FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } = primitive {
-            for byzantine in byzantine_nodes {
-                self.byzantine.insert(*byzantine);
-                self.discard_declarations(*byzantine, now);
-                self.up.remove(byzantine);
-            }
-            self.update_all_deadlines(now);
-        }
-    }
-
-    fn oldest_overdue(&self, now: Instant) -> Option<(Address, EventId)> {
-        let ((since, target), event) = self.undetected_crashes.get_min()?;
-        (now.since(*since) >= self.within).then_some((*target, *event))
-    }
-
-    fn describe(&self, target: Address) -> String {
-        format!(
-            "{target} has been down since {}, but only {} of {} declared it dead",
-            self.crashed_at[&target],
-            self.up.len() - self.unaware_node_count(target),
-            english::count(self.up.len(), "running node")
-        )
-    }
+/// The crash of a node that is still down.
+#[derive(Clone, Copy, Debug)]
+struct Crash {
+    start: TimedEvent,
+    /// When the bound began to run. It runs again if the crash had been detected, and an observer
+    /// that does not know of it comes up.
+    undetected_since: Instant,
 }
 
 impl Oracle for Completeness {
@@ -197,43 +88,31 @@ impl Oracle for Completeness {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let now = record.at;
-        match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Buries(target)), Some(who)) => {
-                self.declare_dead(who, *target, now);
-            }
-            (
-                EventKind::Noted(ProtocolEvent::Trusts(target) | ProtocolEvent::Suspects(target)),
-                Some(who),
-            ) => {
-                self.retract_declaration(who, *target, now);
-            }
-            (EventKind::Life(process_state), Some(who)) => {
-                self.on_process_state(record, who, *process_state);
-            }
-            (EventKind::Pulled { lever: primitive, .. }, _) => {
-                self.exclude_byzantine_nodes(primitive, now);
-            }
-            _ => {}
-        }
+        self.apply(record);
+
         match (self.oldest_overdue(now), self.reported) {
             (None, Some(subject)) => {
                 self.reported = None;
                 out.push(KIND.cleared(record, subject));
             }
-            (Some((target, event)), None) => {
+            (Some((target, crash)), None) => {
                 let subject = Subject::Node(target);
                 self.reported = Some(subject);
-                out.push(KIND.raised(record, subject, &[event], self.describe(target)));
+                out.push(KIND.raised(record, subject, &[crash], self.describe(target)));
             }
             _ => {}
         }
-        self.missed_recovery |= self.reported.is_some() && truth.settled_for(now) > self.within;
+        // An undetected crash becomes a lasting violation once the cluster has been settled for
+        // longer than the bound. The cluster is *settled* while faults and process states do not
+        // change, and no more nodes are faulty or stopped than it must tolerate.
+        self.missed_recovery |= self.reported.is_some() && truth.settled_for(now) > self.bound;
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
     }
 
+    /// Returns a violation that has arisen since the last record, only because time has passed.
     fn unended(&self, now: Instant) -> Option<Finding> {
         let (target, crash) = self.oldest_overdue(now)?;
         Some(KIND.finding(now, crash, Subject::Node(target), &[crash], self.describe(target)))
@@ -243,8 +122,156 @@ impl Oracle for Completeness {
         self.reported.is_some() || self.missed_recovery || self.oldest_overdue(now).is_some()
     }
 
+    /// Returns whether the stall counts even if the cluster is now recovering from a fault.
     fn unforgiven(&self, _: Instant) -> bool {
         self.missed_recovery
+    }
+}
+
+impl Completeness {
+    fn new(bounds: &Bounds, nodes: u16) -> Completeness {
+        Completeness {
+            bound: bounds.progress_within,
+            observers: (1..=nodes).map(Address::Node).collect(),
+            byzantine: BTreeSet::new(),
+            declared_dead_by: SmallMap::new(),
+            crashes: SmallMap::new(),
+            undetected: OrdMap::new(),
+            paused: SmallMap::new(),
+            reported: None,
+            missed_recovery: false,
+        }
+    }
+
+    fn apply(&mut self, record: &Record) {
+        let now = record.at;
+        match (&record.what, record.who) {
+            // `Buries` means that the observer declares the target dead. If it later trusts the
+            // target, or merely suspects it, the declaration no longer counts.
+            (EventKind::Noted(ProtocolEvent::Buries(target)), Some(observer)) => {
+                self.declare_dead(observer, *target, now);
+            }
+            (
+                EventKind::Noted(ProtocolEvent::Trusts(target) | ProtocolEvent::Suspects(target)),
+                Some(observer),
+            ) => {
+                self.retract_declaration(observer, *target, now);
+            }
+            (EventKind::Life(process_state), Some(node)) => {
+                self.on_process_state(record, node, *process_state);
+            }
+            _ => self.exclude_byzantine_nodes(newly_byzantine(record), now),
+        }
+    }
+
+    fn on_process_state(&mut self, record: &Record, node: Address, process_state: ProcessState) {
+        let now = record.at;
+        // Any change of state ends the node's previous crash. `Down` records a new one below.
+        if let Some(crash) = self.crashes.remove(&node) {
+            self.undetected.remove(&(crash.undetected_since, node));
+        }
+        match process_state {
+            ProcessState::Up if self.byzantine.contains(&node) => {}
+            ProcessState::Up => {
+                self.observers.insert(node);
+                for target in self.paused.remove(&node).unwrap_or_default() {
+                    self.declare_dead(node, target, now);
+                }
+            }
+            // A paused node cannot detect crashes, so it is not counted until it resumes.
+            ProcessState::Paused => {
+                let declared_dead = self.remove_observer(node, now);
+                self.paused.insert(node, declared_dead);
+            }
+            ProcessState::Down => {
+                self.remove_observer(node, now);
+                self.paused.remove(&node);
+                let crash = Crash { start: TimedEvent::of(record), undetected_since: now };
+                self.crashes.insert(node, crash);
+            }
+        }
+        self.update_all_deadlines(now);
+    }
+
+    fn exclude_byzantine_nodes(&mut self, nodes: &[Address], now: Instant) {
+        if nodes.is_empty() {
+            return;
+        }
+        for node in nodes {
+            self.byzantine.insert(*node);
+            self.remove_observer(*node, now);
+        }
+        self.update_all_deadlines(now);
+    }
+
+    /// Removes an observer and its declarations. Returns the nodes that it had declared dead.
+    fn remove_observer(&mut self, observer: Address, now: Instant) -> Vec<Address> {
+        let declared_dead: Vec<Address> = self
+            .declared_dead_by
+            .iter()
+            .filter(|(_, observers)| observers.contains(&observer))
+            .map(|(target, _)| *target)
+            .collect();
+        for target in &declared_dead {
+            self.retract_declaration(observer, *target, now);
+        }
+        self.observers.remove(&observer);
+        declared_dead
+    }
+
+    fn declare_dead(&mut self, observer: Address, target: Address, now: Instant) {
+        if self.observers.contains(&observer) {
+            self.declared_dead_by.entry(target).or_default().insert(observer);
+            self.update_deadline(target, now);
+        }
+    }
+
+    fn retract_declaration(&mut self, observer: Address, target: Address, now: Instant) {
+        if let Some(observers) = self.declared_dead_by.get_mut(&target) {
+            observers.remove(&observer);
+            self.update_deadline(target, now);
+        }
+    }
+
+    fn update_all_deadlines(&mut self, now: Instant) {
+        let crashed: Vec<Address> = self.crashes.keys().copied().collect();
+        for target in crashed {
+            self.update_deadline(target, now);
+        }
+    }
+
+    /// Starts or cancels the deadline for declaring the crashed node `target` dead. The deadline is
+    /// cancelled once every observer has made that declaration. A deadline that is already running
+    /// is not restarted.
+    fn update_deadline(&mut self, target: Address, now: Instant) {
+        let Some(&crash) = self.crashes.get(&target) else { return };
+        let deadline_key = (crash.undetected_since, target);
+        if self.declaration_count(target) == self.observers.len() {
+            self.undetected.remove(&deadline_key);
+        } else if !self.undetected.contains_key(&deadline_key) {
+            self.crashes.insert(target, Crash { undetected_since: now, ..crash });
+            self.undetected.insert((now, target), crash.start.event);
+        }
+    }
+
+    fn declaration_count(&self, target: Address) -> usize {
+        self.declared_dead_by.get(&target).map_or(0, OrdSet::len)
+    }
+
+    /// Returns the node whose crash has been undetected the longest, and the crash event, if that
+    /// has lasted for the whole bound.
+    fn oldest_overdue(&self, now: Instant) -> Option<(Address, EventId)> {
+        let &((since, target), crash) = self.undetected.get_min()?;
+        (now.since(since) >= self.bound).then_some((target, crash))
+    }
+
+    fn describe(&self, target: Address) -> String {
+        format!(
+            "{target} has been down since {}, but only {} of {} declared it dead",
+            self.crashes[&target].start.at,
+            self.declaration_count(target),
+            english::count(self.observers.len(), "running node")
+        )
     }
 }
 

@@ -16,21 +16,31 @@ pub(crate) static KIND: Kind = Kind {
     make: |_, _| Box::new(MessageBacklog::default()),
 };
 
+/// If several status headlines of one group apply at once, the one with the lowest rank is shown.
+const HEADLINE_RANK: u8 = 90;
+
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "message processing",
     violation: "unprocessed messages",
     is_safety: false,
     class: None,
-    headline: Headline::ongoing(90, "BACKLOG", "Queued messages are processed late or not at all."),
+    headline: Headline::ongoing(
+        HEADLINE_RANK,
+        "BACKLOG",
+        "Queued messages are processed late or not at all.",
+    ),
 };
 
-/// The impairments reported by a message queue that count as a liveness violation.
+/// The causes in a queue's `ProtocolEvent::Impaired` that count as a liveness violation. The queue
+/// reports `Mended` with the same cause when it recovers.
 pub(crate) const VIOLATIONS: [&str; 3] = [BACKLOG, FAILING_MESSAGES, DEAD_LETTERS];
 
 #[derive(Clone, Debug, Default)]
 struct MessageBacklog {
-    behind: Vec<Address>,
+    /// The queues that have reported a violation and not yet recovered.
+    impaired_queues: Vec<Address>,
+    /// Whether any queue has ever reported a violation. A recovery does not reset this.
     was_violated: bool,
 }
 
@@ -40,25 +50,21 @@ impl Oracle for MessageBacklog {
     }
 
     fn observe(&mut self, record: &Record, _truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let (EventKind::Noted(note), Some(who)) = (&record.what, record.who) else { return };
-        match (note, self.behind.contains(&who)) {
-            (ProtocolEvent::Impaired { by }, false) if VIOLATIONS.contains(by) => {
-                self.behind.push(who);
+        let EventKind::Noted(event) = &record.what else { return };
+        let Some(queue) = record.who else { return };
+        let was_impaired = self.impaired_queues.contains(&queue);
+        match event {
+            ProtocolEvent::Impaired { by: cause }
+                if !was_impaired && VIOLATIONS.contains(cause) =>
+            {
+                self.impaired_queues.push(queue);
                 self.was_violated = true;
-                let text = if *by == BACKLOG {
-                    format!("the consumers of {who} fall behind, and messages wait too long")
-                } else if *by == FAILING_MESSAGES {
-                    format!(
-                        "messages in {who} keep failing and grow too old, although its consumers are not overloaded"
-                    )
-                } else {
-                    format!("{who} dead-letters messages after their last allowed delivery")
-                };
-                out.push(KIND.raised(record, Subject::Node(who), &[record.id], text));
+                let text = describe(queue, cause);
+                out.push(KIND.raised(record, Subject::Node(queue), &[record.id], text));
             }
-            (ProtocolEvent::Mended { by }, true) if VIOLATIONS.contains(by) => {
-                self.behind.retain(|queue| *queue != who);
-                out.push(KIND.cleared(record, Subject::Node(who)));
+            ProtocolEvent::Mended { by: cause } if was_impaired && VIOLATIONS.contains(cause) => {
+                self.impaired_queues.retain(|other| *other != queue);
+                out.push(KIND.cleared(record, Subject::Node(queue)));
             }
             _ => {}
         }
@@ -70,5 +76,17 @@ impl Oracle for MessageBacklog {
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+/// Describes one of the `VIOLATIONS`.
+fn describe(queue: Address, cause: &str) -> String {
+    match cause {
+        BACKLOG => format!("the consumers of {queue} fall behind, and messages wait too long"),
+        FAILING_MESSAGES => format!(
+            "messages in {queue} keep failing and grow too old, although its consumers are not \
+             overloaded"
+        ),
+        _ => format!("{queue} dead-letters messages after their last allowed delivery"),
     }
 }

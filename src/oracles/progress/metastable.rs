@@ -6,13 +6,20 @@
 //! abandoned requests (Bronson et al., Metastable failures in distributed systems, 2021; Huang et
 //! al., OSDI 2022).
 //!
-//! A collapse that ends by itself was only a slow recovery, so its finding is retracted.
+//! *Goodput* is the rate of successful responses, and the *trigger* is the fault that started the
+//! overload. The oracle reports a collapse of goodput as a *finding*. A collapse that ends by
+//! itself was only a slow recovery, so its finding is retracted and the run does not count as
+//! stalled.
 //!
-//! The oracle compares two periods with the same active faults and the same running nodes. A
-//! cluster that tolerated the loss of a node before a load surge must also tolerate it afterwards.
+//! The oracle compares a sliding window of recent requests with a *baseline*: the first period that
+//! had the same active faults and the same running nodes. A cluster that tolerated the loss of a
+//! node before a load surge must also tolerate it afterwards.
+
+mod traffic;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::traffic::{ATTEMPTS_PERCENT_MIN, Baseline, SlidingWindow, Traffic};
 use super::RECENT;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
@@ -36,6 +43,9 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(Metastable::new(bounds)),
 };
 
+/// If several status headlines of one group apply at once, the one with the lowest rank is shown.
+const HEADLINE_RANK: u8 = 80;
+
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "recovery from overload",
@@ -43,7 +53,7 @@ pub(crate) static PROPERTY: Property = Property {
     is_safety: false,
     class: None,
     headline: Headline::ongoing(
-        80,
+        HEADLINE_RANK,
         "METASTABLE",
         "The trigger has ended, but the system has not recovered.",
     ),
@@ -53,58 +63,47 @@ pub(crate) static PROPERTY: Property = Property {
 const COLLAPSE_FACTOR: u64 = 10;
 /// Highest request rate that counts as normal load, as a percentage of the rate before the trigger.
 const LOAD_PERCENT_MAX: u64 = 150;
-/// Retries are considered to sustain an overload if clients make at least this many attempts per
-/// 100 requests.
-const TRIES_PERCENT_MIN: u64 = 150;
+/// From this many attempts per 100 requests, a finding blames retries even if a queue is full.
+const DOMINANT_ATTEMPTS_PERCENT: u64 = 200;
 /// Minimum number of responses that a period needs to serve as the baseline for normal goodput.
 const BASELINE_RESPONSES_MIN: u64 = 5;
-/// Number of buckets in the sliding window, which covers `RECENT`.
-const BUCKETS: usize = 10;
+/// The value of `Member::took_role` for a node that has never reported a role.
+const NO_ROLE_EVENT: EventId = EventId(0);
 
-/// The numbers of requests, attempts and successful responses in a period.
-#[derive(Clone, Copy, Debug, Default)]
-struct TrafficCounts {
-    requests: u64,
-    attempts: u64,
-    responses: u64,
-    /// The requests that ended in the period, and their attempts, whenever those were made.
-    ended: u64,
-    attempts_of_ended: u64,
-}
+/// Detects a goodput collapse by comparing recent requests with a baseline.
+#[derive(Clone, Debug)]
+struct Metastable {
+    bound: Span,
+    /// How long low goodput is expected after a trigger, while pending requests time out and queues
+    /// drain. It counts as a metastable failure only if it lasts longer.
+    grace_period: Span,
 
-/// The attempts of an open request that has been retried. A request to a service graph can make
-/// several calls, each with its own limit, so only those of its latest retried call count.
-#[derive(Clone, Copy, Debug)]
-struct Attempts {
-    count: u64,
-    /// The number of the latest retry. Numbers run through all calls of the request.
-    latest: u16,
-}
+    conditions: Conditions,
+    /// When the conditions last changed, or an instance last finished a normal start.
+    grace_since: Instant,
+    current_period: Period,
+    /// For each set of conditions, its first period with enough responses.
+    baselines: SmallMap<Conditions, Baseline>,
+    window: SlidingWindow,
 
-impl TrafficCounts {
-    fn add(&mut self, note: &ClientReport, truth: &GroundTruth) {
-        match note {
-            ClientReport::Called { .. } => {
-                self.requests += 1;
-                self.attempts += 1;
-            }
-            ClientReport::Retried { .. } => self.attempts += 1,
-            ClientReport::Returned { outcome, .. } if !truth.is_rejection(*outcome) => {
-                self.responses += 1;
-            }
-            _ => {}
-        }
-    }
+    /// The time since which every sliding window has shown a collapse.
+    collapsed_since: Option<Instant>,
+    /// The baseline to which goodput must return. `None` unless a finding is active.
+    recovery_baseline: Option<Baseline>,
+    /// Whether an intervention, such as healing a fault or changing a setting, occurred while a
+    /// finding was active. If so, the system cannot be said to have recovered by itself.
+    had_intervention: bool,
 
-    fn plus(self, other: TrafficCounts) -> TrafficCounts {
-        TrafficCounts {
-            requests: self.requests + other.requests,
-            attempts: self.attempts + other.attempts,
-            responses: self.responses + other.responses,
-            ended: self.ended + other.ended,
-            attempts_of_ended: self.attempts_of_ended + other.attempts_of_ended,
-        }
-    }
+    /// The trace record of the most recent request that timed out, cited as evidence.
+    last_timeout: Option<EventId>,
+    /// The open requests that have been retried, by client and serial number.
+    retried: BTreeMap<(Address, u32), Attempts>,
+    /// The service instances that are starting up.
+    starting: SmallMap<Address, Start>,
+    /// The nodes whose queue is full.
+    full_queues: Vec<Address>,
+    /// The impairments that nodes have reported and not yet recovered from.
+    impairments: BTreeSet<(Address, &'static str)>,
 }
 
 /// The active faults and stopped nodes. Goodput is compared only between periods in which these are
@@ -118,161 +117,128 @@ struct Conditions {
     stopped: Vec<Address>,
 }
 
-/// Request statistics for a period in which the active faults and the stopped nodes did not change.
+/// The traffic since the conditions last changed.
 #[derive(Clone, Copy, Debug, Default)]
 struct Period {
-    count: TrafficCounts,
-    /// Time of the first request in this measurement period.
-    begun: Option<Instant>,
-    span: Span,
+    traffic: Traffic,
+    first_request_at: Option<Instant>,
 }
 
-/// Detects a goodput collapse by comparing a sliding window of recent requests with an earlier
-/// period (the baseline) that had the same faults and stopped nodes.
-#[derive(Clone, Debug)]
-struct Metastable {
-    /// The service instances that are starting up. The value is true for a normal start, which
-    /// counts as part of recovery, and false for a restart by a liveness probe.
-    starting: SmallMap<Address, bool>,
-    within: Span,
-    deadline: Span,
-    backlog_drain_time: Span,
-    conditions: Conditions,
-    /// Time at which the active faults or the stopped nodes last changed.
-    since: Instant,
-    current_period: Period,
-    /// For each combination of faults and stopped nodes, the statistics of its first period with
-    /// enough responses. Later goodput is compared with this baseline.
-    baselines: SmallMap<Conditions, Period>,
-    buckets: [TrafficCounts; BUCKETS],
-    /// Index of the sliding window's newest bucket, counted from the start of the run.
-    newest_bucket: u64,
-    /// The earlier, healthy period that goodput is compared with to detect recovery. `None` unless
-    /// goodput is currently collapsed.
-    recovery_baseline: Option<Period>,
-    /// The time since which every sliding window has shown a collapse.
-    stuck_since: Option<Instant>,
-    /// Whether something was done to the system during a collapse, so that it cannot be said to
-    /// have recovered by itself.
-    needed_help: bool,
-    /// The trace record of the most recent request that timed out, cited as evidence.
-    last_timeout: Option<EventId>,
-    retried: BTreeMap<(Address, u32), Attempts>,
-    /// The nodes whose queue is full.
-    full_queues: Vec<Address>,
-    /// The impairments that nodes have reported and not yet recovered from.
-    impaired: BTreeSet<(Address, &'static str)>,
+/// The attempts of an open request that has been retried. A request to a service graph can make
+/// several calls, each with its own limit, so only those of its latest retried call count.
+#[derive(Clone, Copy, Debug)]
+struct Attempts {
+    count: u64,
+    /// The number of the latest retry. Numbers run through all calls of the request.
+    latest: u16,
+}
+
+/// Why a service instance is starting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Start {
+    /// A normal start, which counts as part of recovery.
+    Normal,
+    /// A restart by a liveness probe. Unlike a normal start, it does not extend the grace period.
+    FailedProbe,
+}
+
+impl Oracle for Metastable {
+    fn kind(&self) -> &'static Kind {
+        &KIND
+    }
+
+    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        self.had_intervention |= self.recovery_baseline.is_some() && is_intervention(&record.what);
+        match &record.what {
+            EventKind::Client(report) => self.on_client_report(record, report, truth, out),
+            EventKind::Noted(event) if let Some(node) = record.who => {
+                self.update_instances(node, event, record.at);
+            }
+            // A fault starts, applies a step (`Pulled`) or ends, or a process changes state
+            // (`Life`).
+            EventKind::Injected(_)
+            | EventKind::Pulled { .. }
+            | EventKind::Healed(_)
+            | EventKind::Life(_) => self.update_conditions(record, truth),
+            _ => {}
+        }
+    }
+
+    fn fork(&self) -> Box<dyn Oracle> {
+        Box::new(self.clone())
+    }
+
+    /// Returns whether a collapse is going on, or one ended only after an intervention.
+    fn stalled(&self, _now: Instant) -> bool {
+        !self.has_retracted()
+    }
+
+    fn has_retracted(&self) -> bool {
+        self.recovery_baseline.is_none() && !self.had_intervention
+    }
 }
 
 impl Metastable {
     fn new(bounds: &Bounds) -> Metastable {
         Metastable {
-            within: bounds.progress_within,
-            deadline: bounds.deadline,
-            backlog_drain_time: bounds.backlog,
+            bound: bounds.progress_within,
+            // The time for the window to move past the trigger, for pending requests to time out,
+            // and for a full queue to drain.
+            grace_period: RECENT + bounds.deadline + bounds.backlog,
             conditions: Conditions::default(),
-            since: Instant::ZERO,
+            grace_since: Instant::ZERO,
             current_period: Period::default(),
             baselines: SmallMap::new(),
-            buckets: [TrafficCounts::default(); BUCKETS],
-            newest_bucket: 0,
+            window: SlidingWindow::default(),
+            collapsed_since: None,
             recovery_baseline: None,
-            stuck_since: None,
-            needed_help: false,
+            had_intervention: false,
             last_timeout: None,
             retried: BTreeMap::new(),
-            full_queues: Vec::new(),
-            impaired: BTreeSet::new(),
             starting: SmallMap::new(),
+            full_queues: Vec::new(),
+            impairments: BTreeSet::new(),
         }
     }
 
-    /// Updates the active faults and stopped nodes from `record`. If they changed, ends the current
-    /// statistics period, which may become a baseline.
-    fn update_conditions(&mut self, record: &Record, truth: &GroundTruth) {
-        let mut now = self.conditions.clone();
-        match &record.what {
-            EventKind::Injected(fault) => {
-                now.faults.insert(*fault, 0);
-            }
-            EventKind::Pulled { fault, .. } => *now.faults.entry(*fault).or_default() += 1,
-            EventKind::Healed(fault) => {
-                now.faults.remove(fault);
-            }
-            _ => {
-                if let (Some(who), EventKind::Life(ProcessState::Down)) = (record.who, &record.what)
-                {
-                    self.full_queues.retain(|full| *full != who);
-                }
-                let stopped = truth.members().filter(|(_, member)| member.life != ProcessState::Up);
-                now.stopped = stopped.map(|(who, _)| who).collect();
-            }
-        }
-        if now == self.conditions {
-            return;
-        }
-        let old = std::mem::replace(&mut self.conditions, now);
-        let period = std::mem::take(&mut self.current_period);
-        if let Some(begun) =
-            period.begun.filter(|_| period.count.responses >= BASELINE_RESPONSES_MIN)
-        {
-            self.baselines.entry(old).or_insert(Period { span: record.at.since(begun), ..period });
-        }
-        self.since = record.at;
-    }
+    /// Counts a client's report, and checks goodput whenever the window has moved.
+    fn on_client_report(
+        &mut self,
+        record: &Record,
+        report: &ClientReport,
+        truth: &GroundTruth,
+        out: &mut Vec<Signal>,
+    ) {
+        let has_window_moved = self.window.advance(record.at);
+        self.count_traffic(record, report, truth);
 
-    /// Updates which instances are starting, have a full queue or are impaired, from an event that
-    /// `who` reported.
-    fn update_instances(&mut self, who: Address, note: &ProtocolEvent, at: Instant) {
-        match note {
-            ProtocolEvent::Instance(InstanceEvent::Starting) => {
-                _ = self.starting.entry(who).or_insert(true);
-            }
-            ProtocolEvent::Instance(InstanceEvent::Restarted(_)) => {
-                _ = self.starting.insert(who, false);
-            }
-            ProtocolEvent::Instance(InstanceEvent::Started | InstanceEvent::Standby)
-                if self.starting.remove(&who) == Some(true) =>
-            {
-                self.since = at;
-            }
-            ProtocolEvent::Overloaded { .. } if !self.full_queues.contains(&who) => {
-                self.full_queues.push(who);
-            }
-            ProtocolEvent::Relieved => self.full_queues.retain(|full| *full != who),
-            ProtocolEvent::Impaired { by } => drop(self.impaired.insert((who, by))),
-            ProtocolEvent::Mended { by } => drop(self.impaired.remove(&(who, by))),
-            _ => {}
+        if self.is_in_grace_period(record.at) {
+            self.collapsed_since = None;
+        }
+        if has_window_moved && let Some(baseline) = self.baseline(record.at) {
+            self.check_goodput(record, baseline, truth, out);
         }
     }
 
-    /// Moves the sliding window of request counts forward to `now`. Returns whether a new bucket
-    /// has started.
-    fn advance_window(&mut self, now: Instant) -> bool {
-        let length = RECENT.0 / BUCKETS as u64;
-        let bucket = now.0 / length;
-        let passed = bucket.saturating_sub(self.newest_bucket);
-        for old in 0..passed.min(BUCKETS as u64) {
-            self.buckets[((self.newest_bucket + 1 + old) % BUCKETS as u64) as usize] =
-                TrafficCounts::default();
-        }
-        self.newest_bucket = bucket.max(self.newest_bucket);
-        passed > 0
-    }
+    /// Adds a client's report to the current period and to the window's newest bucket. Also counts
+    /// the attempts of each request, which `describe_feedback` averages.
+    fn count_traffic(&mut self, record: &Record, report: &ClientReport, truth: &GroundTruth) {
+        self.current_period.first_request_at.get_or_insert(record.at);
+        self.current_period.traffic.count(report, truth);
+        let bucket = self.window.newest_mut();
+        bucket.count(report, truth);
 
-    fn count_traffic(&mut self, record: &Record, note: &ClientReport, truth: &GroundTruth) {
-        self.current_period.begun.get_or_insert(record.at);
-        self.current_period.count.add(note, truth);
-        let bucket = &mut self.buckets[(self.newest_bucket % BUCKETS as u64) as usize];
-        bucket.add(note, truth);
-        match note {
+        match report {
             ClientReport::Retried { call, .. } => {
-                let key = (call.client, call.serial);
-                let earlier = self.retried.get(&key);
-                let same_call =
-                    earlier.filter(|earlier| call.attempt.abs_diff(earlier.latest) <= 1);
-                let count = same_call.map_or(1, |earlier| earlier.count) + 1;
-                self.retried.insert(key, Attempts { count, latest: call.attempt });
+                let request = (call.client, call.serial);
+                let earlier_count = match self.retried.get(&request) {
+                    // A retry that directly follows the previous one belongs to the same call. Any
+                    // other is the first retry of a call, which has had one attempt before it.
+                    Some(earlier) if call.attempt.abs_diff(earlier.latest) <= 1 => earlier.count,
+                    _ => 1,
+                };
+                let attempts = Attempts { count: earlier_count + 1, latest: call.attempt };
+                self.retried.insert(request, attempts);
             }
             ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. } => {
                 let attempts = self.retried.remove(&(call.client, call.serial));
@@ -281,60 +247,187 @@ impl Metastable {
             }
             _ => {}
         }
-        if let ClientReport::GaveUp { .. } = note {
+        if let ClientReport::GaveUp { .. } = report {
             self.last_timeout = Some(record.id);
         }
     }
 
-    /// Says what keeps the collapse going.
-    ///
-    /// The retries in a window also belong to older requests, so dividing them by its new requests
-    /// could give more attempts than a request is allowed.
-    fn describe_feedback(&self, now: TrafficCounts) -> String {
-        let percent = now.attempts_of_ended * 100 / now.ended.max(1);
-        match self.full_queues.first() {
-            Some(full) if percent < 200 => format!("{full}'s queue is full"),
-            _ if percent >= TRIES_PERCENT_MIN => format!(
-                "the requests that ended were attempted {:.1} times on average",
-                now.attempts_of_ended as f64 / now.ended as f64
-            ),
-            _ if now.attempts * 100 >= now.requests * TRIES_PERCENT_MIN => {
-                "clients keep retrying".to_owned()
+    fn is_in_grace_period(&self, now: Instant) -> bool {
+        now.since(self.grace_since) < self.grace_period
+            || self.starting.values().any(|start| *start == Start::Normal)
+    }
+
+    /// Returns the baseline with which to compare goodput now. While a finding is active, that is
+    /// the one from before the collapse. There is none during the grace period, or if no earlier
+    /// period had the current conditions.
+    fn baseline(&self, now: Instant) -> Option<Baseline> {
+        if self.recovery_baseline.is_some() {
+            return self.recovery_baseline;
+        }
+        if self.is_in_grace_period(now) {
+            return None;
+        }
+        self.baselines.get(&self.conditions).copied()
+    }
+
+    /// Raises a finding if goodput has been collapsed for the bound, and clears it once goodput is
+    /// back to half of the baseline's.
+    fn check_goodput(
+        &mut self,
+        record: &Record,
+        baseline: Baseline,
+        truth: &GroundTruth,
+        out: &mut Vec<Signal>,
+    ) {
+        if baseline.duration == Span::ZERO {
+            return;
+        }
+        let recent = self.window.total();
+        if self.is_collapsed(recent, baseline, truth) {
+            self.collapsed_since.get_or_insert(record.at);
+        } else {
+            self.collapsed_since = None;
+        }
+
+        if self.recovery_baseline.is_some() {
+            let has_recovered = recent.responses * 2 >= baseline.responses_per_window();
+            if has_recovered {
+                self.recovery_baseline = None;
+                out.push(KIND.cleared(record, Subject::World));
             }
-            _ => "the services have not recovered".to_owned(),
+        } else if let Some(since) = self.collapsed_since
+            // The window that first showed the collapse already covered `RECENT`.
+            && RECENT + record.at.since(since) >= self.bound
+        {
+            self.recovery_baseline = Some(baseline);
+            let mut evidence = vec![record.id];
+            if let Some(timeout) = self.last_timeout {
+                evidence.push(timeout);
+            }
+            out.push(KIND.raised(record, Subject::World, &evidence, self.describe(recent)));
         }
     }
 
-    /// Returns the request counts in the sliding window and the time that they cover. Excludes the
-    /// newest bucket, which is still filling.
-    fn window(&self) -> (TrafficCounts, Span) {
-        let newest = (self.newest_bucket % BUCKETS as u64) as usize;
-        let others = self.buckets.iter().enumerate().filter(|(k, _)| *k != newest);
-        let sum = others.fold(TrafficCounts::default(), |sum, (_, bucket)| sum.plus(*bucket));
-        (sum, Span(RECENT.0 / BUCKETS as u64 * (BUCKETS as u64 - 1)))
-    }
+    /// Returns whether goodput is far below the baseline's under normal load, and a feedback loop
+    /// keeps it there.
+    fn is_collapsed(&self, recent: Traffic, baseline: Baseline, truth: &GroundTruth) -> bool {
+        let is_load_normal = recent.requests > 0
+            && recent.requests * 100 <= baseline.requests_per_window() * LOAD_PERCENT_MAX;
+        let is_goodput_low = recent.responses * COLLAPSE_FACTOR < baseline.responses_per_window();
+        // Also require that most requests fail. A baseline that included a burst has such high
+        // goodput that healthy traffic would look like a collapse.
+        let are_most_failing = recent.responses * 2 < recent.requests;
 
-    /// Compares recent load and goodput with those of the baseline period `before`. Returns `None`
-    /// if that period has zero duration.
-    fn assess(&self, before: &Period, truth: &GroundTruth) -> Option<Assessment> {
-        let span = Some(before.span).filter(|span| *span > Span::ZERO)?;
-        let (now, window) = self.window();
-        let scaled =
-            |count: u64| (u128::from(count) * u128::from(window.0) / u128::from(span.0)) as u64;
-        let (called, answered) = (scaled(before.count.requests), scaled(before.count.responses));
-        let load = now.requests * 100 <= called * LOAD_PERCENT_MAX;
-        let tried = now.attempts * 100 >= now.requests * TRIES_PERCENT_MIN;
         // Stateless services are recognised by no node ever reporting a role, such as leader. If
         // they also report no impairment, only a request backlog can explain low goodput. Assume
         // one even if no queue is full.
-        let is_stateless = truth.members().all(|(_, member)| member.took_role == EventId(0));
-        let is_backlog = is_stateless && self.impaired.is_empty();
-        let sustained = now.requests > 0 && (tried || !self.full_queues.is_empty() || is_backlog);
-        // If the baseline had a burst, goodput can be far lower without any request failing.
-        let most_fail = now.responses * 2 < now.requests;
-        let none = most_fail && now.responses * COLLAPSE_FACTOR < answered;
-        let recovered = now.responses * 2 >= answered;
-        Some(Assessment { now, stuck: load && sustained && none, recovered })
+        let is_stateless = truth.members().all(|(_, member)| member.took_role == NO_ROLE_EVENT);
+        let has_backlog =
+            !self.full_queues.is_empty() || (is_stateless && self.impairments.is_empty());
+        let has_feedback = recent.has_many_retries() || has_backlog;
+
+        is_load_normal && is_goodput_low && are_most_failing && has_feedback
+    }
+
+    fn describe(&self, recent: Traffic) -> String {
+        let Traffic { responses, requests, .. } = recent;
+        let only = if responses > 0 { "only " } else { "" };
+        let feedback = self.describe_feedback(recent);
+        format!(
+            "the trigger is over and the load is back to normal, but {only}{responses} of \
+             {requests} requests succeeded, and {feedback}"
+        )
+    }
+
+    /// Says what keeps the collapse going: a full queue, or retries.
+    ///
+    /// The average number of attempts covers only the requests that ended in the window. Dividing
+    /// all its attempts by its new requests would include the retries of older requests, and could
+    /// give more attempts than a request is allowed.
+    fn describe_feedback(&self, recent: Traffic) -> String {
+        let attempts_percent = recent.attempts_of_ended * 100 / recent.ended.max(1);
+        if let Some(node) = self.full_queues.first()
+            && attempts_percent < DOMINANT_ATTEMPTS_PERCENT
+        {
+            format!("{node}'s queue is full")
+        } else if attempts_percent >= ATTEMPTS_PERCENT_MIN {
+            let average = recent.attempts_of_ended as f64 / recent.ended as f64;
+            format!("the requests that ended were attempted {average:.1} times on average")
+        } else if recent.has_many_retries() {
+            "clients keep retrying".to_owned()
+        } else {
+            "the services have not recovered".to_owned()
+        }
+    }
+
+    /// Updates which instances are starting, have a full queue or are impaired, from an event that
+    /// `node` reported.
+    fn update_instances(&mut self, node: Address, event: &ProtocolEvent, now: Instant) {
+        match event {
+            ProtocolEvent::Instance(InstanceEvent::Starting) => {
+                self.starting.entry(node).or_insert(Start::Normal);
+            }
+            ProtocolEvent::Instance(InstanceEvent::Restarted(_)) => {
+                self.starting.insert(node, Start::FailedProbe);
+            }
+            ProtocolEvent::Instance(InstanceEvent::Started | InstanceEvent::Standby) => {
+                let start = self.starting.remove(&node);
+                if start == Some(Start::Normal) {
+                    self.grace_since = now;
+                }
+            }
+            ProtocolEvent::Overloaded { .. } if !self.full_queues.contains(&node) => {
+                self.full_queues.push(node);
+            }
+            ProtocolEvent::Relieved => self.full_queues.retain(|other| *other != node),
+            ProtocolEvent::Impaired { by: cause } => {
+                self.impairments.insert((node, cause));
+            }
+            ProtocolEvent::Mended { by: cause } => {
+                self.impairments.remove(&(node, cause));
+            }
+            _ => {}
+        }
+    }
+
+    /// Updates the active faults and stopped nodes from `record`. If they changed, starts a new
+    /// period.
+    fn update_conditions(&mut self, record: &Record, truth: &GroundTruth) {
+        // A crash empties the node's queue.
+        if let EventKind::Life(ProcessState::Down) = record.what
+            && let Some(node) = record.who
+        {
+            self.full_queues.retain(|other| *other != node);
+        }
+
+        let mut conditions = self.conditions.clone();
+        match &record.what {
+            EventKind::Injected(fault) => {
+                conditions.faults.insert(*fault, 0);
+            }
+            // The fault has applied one more of its steps.
+            EventKind::Pulled { fault, .. } => *conditions.faults.entry(*fault).or_default() += 1,
+            EventKind::Healed(fault) => {
+                conditions.faults.remove(fault);
+            }
+            _ => conditions.stopped = truth.stopped_nodes().collect(),
+        }
+        if conditions != self.conditions {
+            self.start_period(conditions, record.at);
+        }
+    }
+
+    /// Starts a period under new conditions. The period that ends may become a baseline.
+    fn start_period(&mut self, conditions: Conditions, now: Instant) {
+        let old_conditions = std::mem::replace(&mut self.conditions, conditions);
+        let Period { traffic, first_request_at } = std::mem::take(&mut self.current_period);
+        if let Some(start) = first_request_at
+            && traffic.responses >= BASELINE_RESPONSES_MIN
+        {
+            let baseline = Baseline { traffic, duration: now.since(start) };
+            self.baselines.entry(old_conditions).or_insert(baseline);
+        }
+        self.grace_since = now;
     }
 }
 
@@ -347,81 +440,6 @@ fn is_intervention(event: &EventKind) -> bool {
             matches!(event, InstanceEvent::Action { .. } | InstanceEvent::Added { .. })
         }
         _ => false,
-    }
-}
-
-struct Assessment {
-    now: TrafficCounts,
-    stuck: bool,
-    recovered: bool,
-}
-
-impl Oracle for Metastable {
-    fn kind(&self) -> &'static Kind {
-        &KIND
-    }
-
-    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        self.needed_help |= self.recovery_baseline.is_some() && is_intervention(&record.what);
-        if let (Some(who), EventKind::Noted(note)) = (record.who, &record.what) {
-            return self.update_instances(who, note, record.at);
-        }
-        let EventKind::Client(note) = &record.what else {
-            if matches!(
-                record.what,
-                EventKind::Injected(_)
-                    | EventKind::Pulled { .. }
-                    | EventKind::Healed(_)
-                    | EventKind::Life(_)
-            ) {
-                self.update_conditions(record, truth);
-            }
-            return;
-        };
-        let turned = self.advance_window(record.at);
-        self.count_traffic(record, note, truth);
-        // After the triggering fault ends, allow time for pending requests to time out and for
-        // queues to drain. Low goodput counts as a metastable failure only if it outlasts that
-        // time.
-        let aftermath = RECENT + self.deadline + self.backlog_drain_time;
-        let over =
-            record.at.since(self.since) >= aftermath && !self.starting.values().any(|it| *it);
-        let known = self.baselines.get(&self.conditions).filter(|_| over).copied();
-        self.stuck_since = self.stuck_since.filter(|_| over);
-        let Some(before) = self.recovery_baseline.or(known).filter(|_| turned) else { return };
-        let Some(Assessment { now, stuck, recovered }) = self.assess(&before, truth) else {
-            return;
-        };
-        self.stuck_since = stuck.then(|| self.stuck_since.unwrap_or(record.at));
-        let is_overdue =
-            self.stuck_since.is_some_and(|since| RECENT + record.at.since(since) >= self.within);
-        if self.recovery_baseline.is_some() && recovered {
-            self.recovery_baseline = None;
-            out.push(KIND.cleared(record, Subject::World));
-        } else if self.recovery_baseline.is_none() && is_overdue {
-            self.recovery_baseline = Some(before);
-            let kept = self.describe_feedback(now);
-            let only = if now.responses > 0 { "only " } else { "" };
-            let text = format!(
-                "the trigger is over and the load is back to normal, but {only}{} of {} requests \
-                 succeeded, and {kept}",
-                now.responses, now.requests
-            );
-            let evidence: Vec<EventId> = self.last_timeout.into_iter().chain([record.id]).collect();
-            out.push(KIND.raised(record, Subject::World, &evidence, text));
-        }
-    }
-
-    fn fork(&self) -> Box<dyn Oracle> {
-        Box::new(self.clone())
-    }
-
-    fn stalled(&self, _now: Instant) -> bool {
-        !self.has_retracted()
-    }
-
-    fn has_retracted(&self) -> bool {
-        self.recovery_baseline.is_none() && !self.needed_help
     }
 }
 

@@ -3,35 +3,58 @@
 //! If keys are written often, each update that such a node misses or fails to spread is soon
 //! superseded, so none stays undelivered for long. The detector therefore adds up the time for
 //! which a node has had an update to receive or to send, since it last did so.
+//!
+//! The eventual delivery oracle drives the detector. It calls `record_write` for each stored
+//! update, `sample` at intervals with the nodes that are waiting, and `overdue` to get the result.
 
 use std::collections::BTreeSet;
 
 use super::RECENT;
 use crate::sim::collections::SmallMap;
-use crate::sim::{Address, Direction, EventId, Instant, Span};
+use crate::sim::{Address, EventId, Instant, Span};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum WaitingTo {
+    Receive,
+    Send,
+}
+
+/// A node that has an update to receive or to send.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Waiter {
+    pub node: Address,
+    pub direction: WaitingTo,
+    /// The key of the update.
+    pub key: u64,
+    /// The event that first stored the update.
+    pub event: EventId,
+}
 
 /// A node's wait to receive or send any update.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wait {
-    /// The key of the first update that the node waited for, and the event that stored it.
-    pub update: (u64, EventId),
+    /// The node, with the first update that it waited for.
+    pub waiter: Waiter,
     pub since: Instant,
+    /// The time spent waiting, without the periods in which the node had nothing to wait for.
     total: Span,
-    last_seen: Instant,
+    /// The time of the last sample in which the node was waiting.
+    last_waiting_at: Instant,
 }
 
+/// The ongoing waits, at most one for each node and direction.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OneWayDetector {
-    waits: SmallMap<(Address, bool), Wait>,
+    waits: SmallMap<(Address, WaitingTo), Wait>,
     last_sample: Instant,
 }
 
 impl OneWayDetector {
-    /// Records that `who` stored a write from `writer`.
-    pub fn record_write(&mut self, who: Address, writer: Address) {
-        if who != writer {
-            self.waits.remove(&(who, false));
-            self.waits.remove(&(writer, true));
+    /// Records that `receiver` stored a write from `writer`, which ends the wait of both.
+    pub fn record_write(&mut self, receiver: Address, writer: Address) {
+        if receiver != writer {
+            self.waits.remove(&(receiver, WaitingTo::Receive));
+            self.waits.remove(&(writer, WaitingTo::Send));
         }
     }
 
@@ -40,24 +63,32 @@ impl OneWayDetector {
         self.waits.clear();
     }
 
-    /// Adds the time since the last sample to the wait of each listed node.
-    pub fn sample(&mut self, waiting: Vec<(Address, Direction, (u64, EventId))>, now: Instant) {
-        let elapsed = now.since(std::mem::replace(&mut self.last_sample, now));
+    /// Adds the time since the last sample to the wait of each listed node. A node that is listed
+    /// for several updates counts once in each direction.
+    pub fn sample(&mut self, waiters: Vec<Waiter>, now: Instant) {
+        let elapsed = now.since(self.last_sample);
+        self.last_sample = now;
+
         let mut counted = BTreeSet::new();
-        for (who, way, update) in waiting {
-            let id = (who, way == Direction::Send);
-            if counted.insert(id) {
-                let first = Wait { update, since: now, total: Span::ZERO, last_seen: now };
-                let extend = |it: &mut Wait| (it.total, it.last_seen) = (it.total + elapsed, now);
-                self.waits.entry(id).and_modify(extend).or_insert(first);
+        for waiter in waiters {
+            let id = (waiter.node, waiter.direction);
+            if !counted.insert(id) {
+                continue;
+            }
+            if let Some(wait) = self.waits.get_mut(&id) {
+                wait.total = wait.total + elapsed;
+                wait.last_waiting_at = now;
+            } else {
+                let wait = Wait { waiter, since: now, total: Span::ZERO, last_waiting_at: now };
+                self.waits.insert(id, wait);
             }
         }
     }
 
-    /// Returns a node that has waited for `within` in total, and was still waiting recently.
-    pub fn overdue(&self, within: Span, now: Instant) -> Option<(Address, Direction, Wait)> {
-        let is_overdue = |wait: &Wait| wait.total >= within && now.since(wait.last_seen) < RECENT;
-        let (&(who, sends), wait) = self.waits.iter().find(|(_, wait)| is_overdue(wait))?;
-        Some((who, if sends { Direction::Send } else { Direction::Receive }, *wait))
+    /// Returns a wait that has reached `bound` in total, and was still going on recently.
+    pub fn overdue(&self, bound: Span, now: Instant) -> Option<&Wait> {
+        self.waits
+            .values()
+            .find(|wait| wait.total >= bound && now.since(wait.last_waiting_at) < RECENT)
     }
 }

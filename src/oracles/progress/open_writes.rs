@@ -1,4 +1,11 @@
 //! Matches each acknowledged write with the version that a node gave it.
+//!
+//! A response does not contain the version, so it is pieced together from three trace records:
+//!
+//! - `Called`: a client requests a write of a value.
+//! - `Holds`: a node stores that value, with a version that it assigned itself.
+//! - `Returned`: the client receives the acknowledgement, and `OpenWrites::observe` returns the
+//!   write with its version.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +15,7 @@ use crate::sim::{
     StoredVersion,
 };
 
+/// A timestamp and the node that assigned it. The highest version of a key wins.
 pub(super) type Version = (u64, Address);
 
 /// A version of a key, as one node stored it.
@@ -29,10 +37,16 @@ impl Stored {
         event: EventId(0),
     };
 
-    pub const fn new(held: &StoredVersion, record: &Record) -> Stored {
-        let has_value = held.value != DELETED;
-        Stored { version: held.version, has_value, at: record.at, event: record.id }
+    pub const fn new(stored: &StoredVersion, record: &Record) -> Stored {
+        let has_value = stored.value != DELETED;
+        Stored { version: stored.version, has_value, at: record.at, event: record.id }
     }
+}
+
+/// A write that its client knows to have succeeded.
+pub(super) struct AcknowledgedWrite {
+    pub key: u64,
+    pub stored: Stored,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -40,37 +54,55 @@ struct OpenWrite {
     value: u64,
     /// Each attempt gets its own version, and the response does not say which it acknowledges. The
     /// client can rely on at least the oldest.
-    oldest: Option<Stored>,
+    oldest_attempt: Option<Stored>,
 }
 
-/// The writes that await their response, by key and request.
+/// The writes that await their response.
 #[derive(Clone, Debug, Default)]
-pub(super) struct OpenWrites(BTreeMap<(u64, u64), OpenWrite>);
+pub(super) struct OpenWrites {
+    /// Keyed by the key that is written and the ID of the request.
+    writes: BTreeMap<(u64, u64), OpenWrite>,
+}
 
 impl OpenWrites {
-    /// Returns the key and version of the write that `record` acknowledges, if it does.
-    pub fn observe(&mut self, record: &Record) -> Option<(u64, Stored)> {
+    /// Updates the open writes from `record`. Returns the write that it acknowledges, if any.
+    pub fn observe(&mut self, record: &Record) -> Option<AcknowledgedWrite> {
         match &record.what {
             EventKind::Client(ClientReport::Called { call, op: Op::Write { key, value } }) => {
-                self.0.insert((*key, call.key()), OpenWrite { value: *value, oldest: None });
+                let write = OpenWrite { value: *value, oldest_attempt: None };
+                self.writes.insert((*key, call.key()), write);
             }
-            EventKind::Noted(ProtocolEvent::Holds(held)) if record.who == Some(held.version.1) => {
-                for (_, write) in self.0.range_mut((held.key, 0)..=(held.key, u64::MAX)) {
-                    let is_oldest = write.oldest.is_none_or(|oldest| held.version < oldest.version);
-                    if write.value == held.value && is_oldest {
-                        write.oldest = Some(Stored::new(held, record));
-                    }
+            EventKind::Noted(ProtocolEvent::Holds(stored)) => self.record_stored(record, stored),
+            EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
+                let write = self.writes.remove(&(op.key(), call.key()))?;
+                if *outcome == Outcome::Written {
+                    return Some(AcknowledgedWrite {
+                        key: op.key(),
+                        stored: write.oldest_attempt?,
+                    });
                 }
             }
-            EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
-                let stored = self.0.remove(&(op.key(), call.key()))?.oldest?;
-                return (*outcome == Outcome::Written).then_some((op.key(), stored));
-            }
             EventKind::Client(ClientReport::GaveUp { call, op }) => {
-                self.0.remove(&(op.key(), call.key()));
+                self.writes.remove(&(op.key(), call.key()));
             }
             _ => {}
         }
         None
+    }
+
+    /// If the node that stores a version also assigned it, matches it with the write of that value.
+    fn record_stored(&mut self, record: &Record, stored: &StoredVersion) {
+        let (_, writer) = stored.version;
+        if record.who != Some(writer) {
+            return;
+        }
+        // The range covers the open writes of this key, whatever their request ID.
+        for (_, write) in self.writes.range_mut((stored.key, 0)..=(stored.key, u64::MAX)) {
+            let is_oldest =
+                write.oldest_attempt.is_none_or(|oldest| stored.version < oldest.version);
+            if write.value == stored.value && is_oldest {
+                write.oldest_attempt = Some(Stored::new(stored, record));
+            }
+        }
     }
 }

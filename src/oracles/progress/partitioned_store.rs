@@ -12,6 +12,13 @@ use crate::sim::{Address, Instant, Span};
 /// Interval between partition checks, each of which scans all recorded pairs of nodes.
 const CHECK_INTERVAL: Span = Span::millis(250);
 
+/// A key whose replicas differ. Ordered by when they began to.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Divergence {
+    pub since: Instant,
+    pub key: u64,
+}
+
 /// Tracks when each node last stored a write from each other node.
 #[derive(Clone, Debug)]
 pub(super) struct PartitionDetector {
@@ -28,83 +35,109 @@ pub(super) struct PartitionDetector {
 }
 
 impl PartitionDetector {
-    /// Creates an empty tracker. `within` is the time allowed for an update to reach every node.
-    pub fn new(within: Span) -> PartitionDetector {
-        let (last_received, up_since) = (OrdMap::new(), SmallMap::new());
+    /// Creates a detector. `bound` is the time allowed for an update to reach every node.
+    pub fn new(bound: Span) -> PartitionDetector {
         PartitionDetector {
-            silence_min: within + within,
-            last_received,
-            up_since,
+            silence_min: bound + bound,
+            last_received: OrdMap::new(),
+            up_since: SmallMap::new(),
             last_check: Instant::ZERO,
         }
     }
 
-    /// Records that `who` stored a write from `writer`.
-    pub fn record_write(&mut self, who: Address, writer: Address, now: Instant) {
-        if who != writer {
-            self.last_received.insert((who, writer), now);
+    /// Records that `receiver` stored a write from `writer`.
+    pub fn record_write(&mut self, receiver: Address, writer: Address, now: Instant) {
+        if receiver != writer {
+            self.last_received.insert((receiver, writer), now);
         }
     }
 
-    /// Records that node `who` restarted or resumed.
-    pub fn record_up(&mut self, who: Address, now: Instant) {
-        self.up_since.insert(who, now);
+    /// Records that `node` restarted or resumed.
+    pub fn record_up(&mut self, node: Address, now: Instant) {
+        self.up_since.insert(node, now);
     }
 
-    /// Returns whether a partition check is due, and if so restarts the interval.
-    pub fn is_check_due(&mut self, now: Instant) -> bool {
-        let due = now.since(self.last_check) >= CHECK_INTERVAL;
-        if due {
-            self.last_check = now;
-        }
-        due
+    pub fn is_check_due(&self, now: Instant) -> bool {
+        now.since(self.last_check) >= CHECK_INTERVAL
+    }
+
+    pub fn record_check(&mut self, now: Instant) {
+        self.last_check = now;
     }
 
     /// Returns the key whose replicas have differed the longest because of a partition. Returns
-    /// `None` unless they have differed for at least `silence_min` and the running nodes, `up`, are
-    /// split into groups that exchange no writes.
-    ///
-    /// `differing` lists the keys whose replicas differ, as (start of the difference, key).
+    /// `None` unless they have differed for at least `silence_min` and the running nodes are split
+    /// into groups that exchange no writes.
     pub fn longest_divergence(
         &self,
-        differing: impl Iterator<Item = (Instant, u64)>,
-        up: impl Iterator<Item = Address>,
+        divergences: impl Iterator<Item = Divergence>,
+        running: impl Iterator<Item = Address>,
         now: Instant,
     ) -> Option<u64> {
-        let (since, key) = differing.min()?;
-        (self.exceeds_silence_min(since, now) && self.are_partitioned(up, now)).then_some(key)
-    }
-
-    /// Returns whether at least `silence_min` has passed since `since`. Nodes that exchange no
-    /// writes for that long count as partitioned.
-    fn exceeds_silence_min(&self, since: Instant, now: Instant) -> bool {
-        now.since(since) >= self.silence_min
+        let Divergence { since, key } = divergences.min()?;
+        if self.is_recent(since, now) {
+            return None;
+        }
+        self.are_partitioned(running, now).then_some(key)
     }
 
     /// Returns whether `nodes` form at least two groups that have not recently exchanged writes.
     fn are_partitioned(&self, nodes: impl Iterator<Item = Address>, now: Instant) -> bool {
-        let settled = |who: &Address| {
-            self.up_since.get(who).is_none_or(|up_since| self.exceeds_silence_min(*up_since, now))
-        };
-        // Union-find: nodes that recently exchanged writes are on the same side.
-        let mut joined = Table::default();
-        for ((one, two), _) in
-            self.last_received.iter().filter(|(_, at)| !self.exceeds_silence_min(**at, now))
-        {
-            let (one, two) = (find_root(&mut joined, *one), find_root(&mut joined, *two));
-            *joined.get_or_insert_with(one.max(two), || one) = one.min(two);
+        let mut sides = Sides::default();
+        for (&(receiver, writer), &received_at) in &self.last_received {
+            if self.is_recent(received_at, now) {
+                sides.join(receiver, writer);
+            }
         }
-        let mut sides = nodes.filter(settled).map(|who| find_root(&mut joined, who));
-        sides.next().is_some_and(|first| sides.any(|side| side != first))
+
+        let mut first_side = None;
+        for node in nodes {
+            // Skip a node that came up recently, since it has not had time to exchange writes.
+            if self.up_since.get(&node).is_some_and(|since| self.is_recent(*since, now)) {
+                continue;
+            }
+            let side = sides.find(node);
+            match first_side {
+                None => first_side = Some(side),
+                Some(first) if first != side => return true,
+                Some(_) => {}
+            }
+        }
+        false
+    }
+
+    fn is_recent(&self, at: Instant, now: Instant) -> bool {
+        now.since(at) < self.silence_min
     }
 }
 
-/// Returns the union-find representative of the group that contains `who`, with path compression.
-fn find_root(joined: &mut Table<Address, Address>, who: Address) -> Address {
-    let mut side = who;
-    while let Some(next) = joined.get(side).copied().filter(|next| *next != side) {
-        side = next;
+/// A union-find structure that groups nodes into the sides of a partition.
+#[derive(Default)]
+struct Sides {
+    /// Each node's parent. The root of a side is its own parent, or has no entry.
+    parents: Table<Address, Address>,
+}
+
+impl Sides {
+    fn join(&mut self, one: Address, other: Address) {
+        let one_root = self.find(one);
+        let other_root = self.find(other);
+        self.set_parent(one_root.max(other_root), one_root.min(other_root));
     }
-    *joined.get_or_insert_with(who, || side) = side;
-    side
+
+    /// Returns the root of the side that contains `node`, and shortens the path to it.
+    fn find(&mut self, node: Address) -> Address {
+        let mut root = node;
+        while let Some(&parent) = self.parents.get(root)
+            && parent != root
+        {
+            root = parent;
+        }
+        self.set_parent(node, root);
+        root
+    }
+
+    fn set_parent(&mut self, node: Address, parent: Address) {
+        *self.parents.get_or_insert_with(node, || parent) = parent;
+    }
 }

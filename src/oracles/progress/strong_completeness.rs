@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use super::TimedEvent;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_over_bound;
 use crate::oracles::oracle_set::newly_byzantine;
@@ -13,9 +14,7 @@ use crate::oracles::{
     Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
 use crate::sim::collections::SmallMap;
-use crate::sim::{
-    Address, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Role, Span,
-};
+use crate::sim::{Address, EventKind, Instant, ProcessState, ProtocolEvent, Record, Role, Span};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -32,117 +31,41 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(StrongCompleteness::new(bounds)),
 };
 
+/// If several status headlines of one group apply at once, the one with the lowest rank is shown.
+const HEADLINE_RANK: u8 = 180;
+
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "strong completeness",
     violation: "undetected crash",
     is_safety: false,
     class: None,
-    headline: Headline::ongoing(180, "UNDETECTED", "A crash has not been detected."),
+    headline: Headline::ongoing(HEADLINE_RANK, "UNDETECTED", "A crash has not been detected."),
 };
 
 /// Tracks the crashed nodes, the active observers and their suspicions.
 #[derive(Clone, Debug)]
 struct StrongCompleteness {
-    within: Span,
-    down: SmallMap<Address, (Instant, EventId)>,
+    bound: Span,
+    /// The nodes that are down, each with its crash.
+    crashes: SmallMap<Address, TimedEvent>,
+    /// The running observers, with the time at which each last started or resumed.
     observers: SmallMap<Address, Instant>,
-    /// The observers (nodes that run a failure detector) that are currently paused.
-    paused: BTreeSet<Address>,
-    /// The nodes that have ever been Byzantine. Their reports are ignored, so they are not required
-    /// to suspect crashed nodes.
-    byzantine: BTreeSet<Address>,
+    paused_observers: BTreeSet<Address>,
+    /// The current suspicions, as (observer, target).
     suspicions: BTreeSet<(Address, Address)>,
+    /// The missing suspicions for which a finding is active, as (observer, target).
     reported: BTreeSet<(Address, Address)>,
+    /// Whether a deadline has ever been missed. A late suspicion does not reset this.
     was_violated: bool,
 }
 
-impl StrongCompleteness {
-    fn new(bounds: &Bounds) -> StrongCompleteness {
-        StrongCompleteness {
-            within: bounds.progress_within,
-            down: SmallMap::new(),
-            observers: SmallMap::new(),
-            paused: BTreeSet::new(),
-            byzantine: BTreeSet::new(),
-            suspicions: BTreeSet::new(),
-            reported: BTreeSet::new(),
-            was_violated: false,
-        }
-    }
-
-    /// Lists the observers that should suspect a crashed node by now but do not.
-    fn overdue(&self, now: Instant) -> impl Iterator<Item = (Address, Address, EventId)> + '_ {
-        self.down.iter().flat_map(move |(target, (since, crash))| {
-            let late = move |watching: Instant| now.since(watching.max(*since)) >= self.within;
-            let due = self.observers.iter().filter(move |(_, watching)| late(**watching));
-            let missing = due.filter(|(who, _)| !self.suspicions.contains(&(**who, *target)));
-            missing.map(|(who, _)| (*who, *target, *crash))
-        })
-    }
-
-    /// Describes an observer that is late in suspecting `target`.
-    fn describe(
-        &self,
-        (who, target): (Address, Address),
-        now: Instant,
-        suspects_now: bool,
-    ) -> String {
-        let span = format_over_bound(now.since(self.down[&target].0), self.within);
-        if suspects_now {
-            format!("{who} suspects {target} only after it has been down for {span}")
-        } else {
-            format!("{who} does not suspect {target}, which has been down for {span}")
-        }
-    }
-
-    fn clear(
-        &mut self,
-        record: &Record,
-        out: &mut Vec<Signal>,
-        gone: impl Fn(Address, Address) -> bool,
-    ) {
-        self.reported.retain(|&(who, target)| {
-            let gone = gone(who, target);
-            if gone {
-                out.push(KIND.cleared(record, Subject::Pair(who, target)));
-            }
-            !gone
-        });
-    }
-
-    fn on_process_state(
-        &mut self,
-        record: &Record,
-        who: Address,
-        process_state: ProcessState,
-        out: &mut Vec<Signal>,
-    ) {
-        match process_state {
-            ProcessState::Up => {
-                if self.paused.remove(&who) {
-                    self.observers.insert(who, record.at);
-                }
-                self.down.remove(&who);
-                self.clear(record, out, |_, target| target == who);
-            }
-            ProcessState::Paused => {
-                if self.observers.remove(&who).is_some() {
-                    self.paused.insert(who);
-                }
-                // A node that restarts during a pause is no longer crashed.
-                self.down.remove(&who);
-                self.clear(record, out, |by, target| by == who || target == who);
-            }
-            ProcessState::Down => {
-                self.observers.remove(&who);
-                self.paused.remove(&who);
-                self.suspicions.retain(|(by, _)| *by != who);
-                self.down.insert(who, (record.at, record.id));
-                self.clear(record, out, |by, _| by == who);
-            }
-        }
-    }
+/// An observer that should suspect a crashed node by now, but does not.
+#[derive(Clone, Copy)]
+struct MissingSuspicion {
+    observer: Address,
+    target: Address,
+    crash: TimedEvent,
 }
 
 impl Oracle for StrongCompleteness {
@@ -151,45 +74,20 @@ impl Oracle for StrongCompleteness {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        // Before applying `record`, report each observer that has missed its deadline for
-        // suspecting a crashed node. This comes first because the deadline passed before `record`
-        // occurred.
-        let overdue: Vec<_> = self.overdue(record.at).collect();
-        for (who, target, crash) in overdue {
-            if self.reported.insert((who, target)) {
-                self.was_violated = true;
-                let suspicion = EventKind::Noted(ProtocolEvent::Suspects(target));
-                let suspects_now = record.who == Some(who) && record.what == suspicion;
-                let text = self.describe((who, target), record.at, suspects_now);
-                out.push(KIND.raised(record, Subject::Pair(who, target), &[crash], text));
-            }
+        // Judge the state before applying `record`, because a deadline may have passed before it.
+        let overdue: Vec<MissingSuspicion> = self.overdue(record.at).collect();
+        for missing in overdue {
+            self.report(record, missing, out);
         }
-        for byzantine in newly_byzantine(record) {
-            self.byzantine.insert(*byzantine);
-            self.observers.remove(byzantine);
-            self.paused.remove(byzantine);
-            self.clear(record, out, |by, _| by == *byzantine);
+
+        // The reports of a Byzantine node are ignored, so it need not suspect crashed nodes.
+        for node in newly_byzantine(record) {
+            self.observers.remove(node);
+            self.paused_observers.remove(node);
+            self.clear_findings(record, out, |observer, _| observer == *node);
         }
-        let Some(who) = record.who else { return };
-        match &record.what {
-            EventKind::Noted(ProtocolEvent::Suspects(target)) => {
-                self.suspicions.insert((who, *target));
-                self.clear(record, out, |by, of| (by, of) == (who, *target));
-            }
-            EventKind::Noted(ProtocolEvent::Trusts(target)) => {
-                self.suspicions.remove(&(who, *target));
-            }
-            EventKind::Noted(ProtocolEvent::Role { role: Role::Member, .. }) => {
-                if truth.member(who).is_some_and(|member| member.life == ProcessState::Paused) {
-                    self.paused.insert(who);
-                } else {
-                    self.observers.entry(who).or_insert(record.at);
-                }
-            }
-            EventKind::Life(process_state) if who.is_node() => {
-                self.on_process_state(record, who, *process_state, out);
-            }
-            _ => {}
+        if let Some(node) = record.who {
+            self.on_node_event(record, node, truth, out);
         }
     }
 
@@ -197,14 +95,157 @@ impl Oracle for StrongCompleteness {
         Box::new(self.clone())
     }
 
+    /// Returns a violation that has arisen since the last record, only because time has passed.
     fn unended(&self, now: Instant) -> Option<Finding> {
-        let (who, target, crash) = self.overdue(now).next()?;
-        let text = self.describe((who, target), now, false);
-        Some(KIND.finding(now, crash, Subject::Pair(who, target), &[crash], text))
+        let missing = self.overdue(now).next()?;
+        let subject = Subject::Pair(missing.observer, missing.target);
+        let crash = missing.crash.event;
+        Some(KIND.finding(now, crash, subject, &[crash], self.describe_missing(missing, now)))
     }
 
     fn stalled(&self, now: Instant) -> bool {
         self.was_violated || self.overdue(now).next().is_some()
+    }
+}
+
+impl StrongCompleteness {
+    fn new(bounds: &Bounds) -> StrongCompleteness {
+        StrongCompleteness {
+            bound: bounds.progress_within,
+            crashes: SmallMap::new(),
+            observers: SmallMap::new(),
+            paused_observers: BTreeSet::new(),
+            suspicions: BTreeSet::new(),
+            reported: BTreeSet::new(),
+            was_violated: false,
+        }
+    }
+
+    /// Iterates over the pairs of an observer and a crashed node whose deadline has passed without
+    /// a suspicion.
+    fn overdue(&self, now: Instant) -> impl Iterator<Item = MissingSuspicion> + '_ {
+        self.crashes.iter().flat_map(move |(&target, &crash)| {
+            self.observers.iter().filter_map(move |(&observer, &observing_since)| {
+                let is_due = now.since(observing_since.max(crash.at)) >= self.bound;
+                let is_missing = is_due && !self.suspicions.contains(&(observer, target));
+                is_missing.then_some(MissingSuspicion { observer, target, crash })
+            })
+        })
+    }
+
+    /// Reports a missing suspicion, unless it has been reported already.
+    fn report(&mut self, record: &Record, missing: MissingSuspicion, out: &mut Vec<Signal>) {
+        let MissingSuspicion { observer, target, crash } = missing;
+        if !self.reported.insert((observer, target)) {
+            return;
+        }
+        self.was_violated = true;
+
+        // The first record after the deadline may be the suspicion itself. Then call it late, not
+        // missing.
+        let is_suspicion_arriving = record.who == Some(observer)
+            && record.what == EventKind::Noted(ProtocolEvent::Suspects(target));
+        let text = if is_suspicion_arriving {
+            self.describe_late(missing, record.at)
+        } else {
+            self.describe_missing(missing, record.at)
+        };
+        out.push(KIND.raised(record, Subject::Pair(observer, target), &[crash.event], text));
+    }
+
+    fn describe_missing(&self, missing: MissingSuspicion, now: Instant) -> String {
+        let MissingSuspicion { observer, target, crash } = missing;
+        let downtime = format_over_bound(now.since(crash.at), self.bound);
+        format!("{observer} does not suspect {target}, which has been down for {downtime}")
+    }
+
+    fn describe_late(&self, missing: MissingSuspicion, now: Instant) -> String {
+        let MissingSuspicion { observer, target, crash } = missing;
+        let downtime = format_over_bound(now.since(crash.at), self.bound);
+        format!("{observer} suspects {target} only after it has been down for {downtime}")
+    }
+
+    fn on_node_event(
+        &mut self,
+        record: &Record,
+        node: Address,
+        truth: &GroundTruth,
+        out: &mut Vec<Signal>,
+    ) {
+        match &record.what {
+            EventKind::Noted(ProtocolEvent::Suspects(suspect)) => {
+                self.suspicions.insert((node, *suspect));
+                self.clear_findings(record, out, |observer, target| {
+                    observer == node && target == *suspect
+                });
+            }
+            EventKind::Noted(ProtocolEvent::Trusts(target)) => {
+                self.suspicions.remove(&(node, *target));
+            }
+            // The node becomes an observer. If it is paused, its deadlines start when it resumes.
+            EventKind::Noted(ProtocolEvent::Role { role: Role::Member, .. }) => {
+                if truth.member(node).is_some_and(|member| member.life == ProcessState::Paused) {
+                    self.paused_observers.insert(node);
+                } else {
+                    self.observers.entry(node).or_insert(record.at);
+                }
+            }
+            EventKind::Life(process_state) if node.is_node() => {
+                self.on_process_state(record, node, *process_state, out);
+            }
+            _ => {}
+        }
+    }
+
+    /// Updates the observers and crashes, and clears the findings that no longer apply: those about
+    /// a node that is no longer down, and those of an observer that has stopped.
+    fn on_process_state(
+        &mut self,
+        record: &Record,
+        node: Address,
+        process_state: ProcessState,
+        out: &mut Vec<Signal>,
+    ) {
+        match process_state {
+            ProcessState::Up => {
+                if self.paused_observers.remove(&node) {
+                    self.observers.insert(node, record.at);
+                }
+                self.crashes.remove(&node);
+                self.clear_findings(record, out, |_, target| target == node);
+            }
+            ProcessState::Paused => {
+                if self.observers.remove(&node).is_some() {
+                    self.paused_observers.insert(node);
+                }
+                // A node that restarts during a pause is no longer crashed.
+                self.crashes.remove(&node);
+                self.clear_findings(record, out, |observer, target| {
+                    observer == node || target == node
+                });
+            }
+            ProcessState::Down => {
+                self.observers.remove(&node);
+                self.paused_observers.remove(&node);
+                self.suspicions.retain(|(observer, _)| *observer != node);
+                self.crashes.insert(node, TimedEvent::of(record));
+                self.clear_findings(record, out, |observer, _| observer == node);
+            }
+        }
+    }
+
+    /// Clears each finding for which `is_resolved(observer, target)` is true.
+    fn clear_findings(
+        &mut self,
+        record: &Record,
+        out: &mut Vec<Signal>,
+        is_resolved: impl Fn(Address, Address) -> bool,
+    ) {
+        let resolved =
+            self.reported.extract_if(.., |&(observer, target)| is_resolved(observer, target));
+        for (observer, target) in resolved {
+            out.push(KIND.cleared(record, Subject::Pair(observer, target)));
+        }
     }
 }
 

@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use super::RECENT;
+use super::{RECENT, TimedEvent};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span,
+    Address, ClientReport, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span,
 };
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -24,51 +24,66 @@ pub static KIND: Kind = Kind {
     make: |bounds, _| Box::new(ServiceCompleteness::new(bounds)),
 };
 
+/// If several status headlines of one group apply at once, the one with the lowest rank is shown.
+const HEADLINE_RANK: u8 = 190;
+
 pub(crate) static PROPERTY: Property = Property {
     kind: &KIND,
     guarantee: "service completeness",
     violation: "undetected outage",
     is_safety: false,
     class: None,
-    headline: Headline::ongoing(190, "UNDETECTED", "The failure detector has missed an outage."),
+    headline: Headline::ongoing(
+        HEADLINE_RANK,
+        "UNDETECTED",
+        "The failure detector has missed an outage.",
+    ),
 };
 
 /// Tracks how long requests have been failing while no node was suspected.
 #[derive(Clone, Debug)]
 struct ServiceCompleteness {
-    within: Span,
+    bound: Span,
+    /// The current suspicions, as (observer, target).
     suspicions: BTreeSet<(Address, Address)>,
-    /// The time and event of the first request in the current series of failed requests.
-    failing_since: Option<(Instant, EventId)>,
+    /// The first timeout of the current series. A gap of `RECENT` or a suspicion ends a series.
+    failing_since: Option<TimedEvent>,
     last_failure_at: Instant,
-    is_violated: bool,
+    /// Whether the outage has been reported, and no node has been suspected since.
+    has_active_finding: bool,
+    /// Whether an outage has ever been reported. This decides the verdict.
     was_violated: bool,
 }
 
 impl ServiceCompleteness {
     fn new(bounds: &Bounds) -> ServiceCompleteness {
         ServiceCompleteness {
-            within: bounds.progress_within,
+            bound: bounds.progress_within,
             suspicions: BTreeSet::new(),
             failing_since: None,
             last_failure_at: Instant::ZERO,
-            is_violated: false,
+            has_active_finding: false,
             was_violated: false,
         }
     }
 
+    /// Adds a timeout to the current series, and reports the series once it has lasted for the
+    /// bound.
     fn record_failed_request(&mut self, record: &Record, out: &mut Vec<Signal>) {
         let now = record.at;
         if now.since(self.last_failure_at) >= RECENT {
             self.failing_since = None;
         }
         self.last_failure_at = now;
-        let (since, first) = *self.failing_since.get_or_insert((now, record.id));
-        if now.since(since) >= self.within && !self.is_violated {
-            (self.is_violated, self.was_violated) = (true, true);
+        let first = *self.failing_since.get_or_insert(TimedEvent::of(record));
+
+        let since = first.at;
+        if now.since(since) >= self.bound && !self.has_active_finding {
+            self.has_active_finding = true;
+            self.was_violated = true;
             let text =
                 format!("requests have been failing since {since}, but no node is suspected");
-            out.push(KIND.raised(record, Subject::World, &[first, record.id], text));
+            out.push(KIND.raised(record, Subject::World, &[first.event, record.id], text));
         }
     }
 }
@@ -80,23 +95,27 @@ impl Oracle for ServiceCompleteness {
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
         match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Suspects(target)), Some(who)) => {
-                self.suspicions.insert((who, *target));
+            (EventKind::Noted(ProtocolEvent::Suspects(target)), Some(node)) => {
+                self.suspicions.insert((node, *target));
             }
-            (EventKind::Noted(ProtocolEvent::Trusts(target)), Some(who)) => {
-                self.suspicions.remove(&(who, *target));
+            (EventKind::Noted(ProtocolEvent::Trusts(target)), Some(node)) => {
+                self.suspicions.remove(&(node, *target));
             }
-            (EventKind::Life(ProcessState::Down) | EventKind::Booted, Some(who)) => {
-                self.suspicions.retain(|(by, _)| *by != who);
+            // A node forgets its suspicions when it crashes or boots.
+            (EventKind::Life(ProcessState::Down) | EventKind::Booted, Some(node)) => {
+                self.suspicions.retain(|(observer, _)| *observer != node);
             }
             (EventKind::Client(ClientReport::GaveUp { .. }), _) if self.suspicions.is_empty() => {
                 self.record_failed_request(record, out);
             }
             _ => {}
         }
+
+        // Any suspicion satisfies the property, whichever node it is about.
         if !self.suspicions.is_empty() {
             self.failing_since = None;
-            if std::mem::take(&mut self.is_violated) {
+            if self.has_active_finding {
+                self.has_active_finding = false;
                 out.push(KIND.cleared(record, Subject::World));
             }
         }

@@ -4,7 +4,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::sim::collections::Sort;
 use crate::sim::{
     Address, CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, Record, Span,
 };
@@ -55,6 +54,7 @@ pub struct Totals {
 #[derive(Clone, Debug, Default)]
 pub struct History {
     totals: Totals,
+    /// The pending operations, by `CallId::key`.
     open: BTreeMap<u64, Operation>,
     recent: VecDeque<Operation>,
     just_completed: Option<Operation>,
@@ -65,11 +65,11 @@ impl History {
     #[inline]
     pub fn observe(&mut self, record: &Record) {
         self.just_completed = None;
-        let EventKind::Client(note) = &record.what else { return };
+        let EventKind::Client(report) = &record.what else { return };
         if matches!(record.who, Some(Address::Monitor(_))) {
             return; // A monitor's probe is not a user request.
         }
-        match *note {
+        match *report {
             ClientReport::Called { call, op } => {
                 self.open.insert(call.key(), pending_operation(record, call, op));
             }
@@ -105,8 +105,8 @@ impl History {
     }
 
     /// Records the slot in which a pending request was decided. Only the first slot is kept.
-    pub(crate) fn record_decided_slot(&mut self, value: u64, slot: u64) {
-        if let Some(open) = self.open.get_mut(&value) {
+    pub(crate) fn record_decided_slot(&mut self, request_key: u64, slot: u64) {
+        if let Some(open) = self.open.get_mut(&request_key) {
             open.slot.get_or_insert(slot);
         }
     }
@@ -136,7 +136,7 @@ impl History {
     /// Iterates over the pending operations that have waited longer than any response has taken.
     pub(crate) fn overdue(&self, now: Instant) -> impl Iterator<Item = &Operation> {
         let limit = self.totals.slowest.max(OVERDUE_MIN);
-        self.open().filter(move |it| now.since(it.called_at) > limit)
+        self.open().filter(move |operation| now.since(operation.called_at) > limit)
     }
 
     /// Returns the number of pending operations.
@@ -152,14 +152,16 @@ impl History {
     /// Builds the complete history from trace records, in invocation order.
     pub fn whole<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Operation> {
         let mut history = History::default();
-        let mut whole = Vec::new();
+        let mut operations = Vec::new();
         for record in records {
             history.observe(record);
-            whole.extend(history.just_completed);
+            if let Some(operation) = history.just_completed {
+                operations.push(operation);
+            }
         }
-        whole.extend(history.open.values());
-        whole.order_by_key(|operation| operation.called);
-        whole
+        operations.extend(history.open.values());
+        operations.sort_by_key(|operation| operation.called);
+        operations
     }
 }
 

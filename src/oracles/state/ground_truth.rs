@@ -3,6 +3,16 @@
 //!
 //! No node has this view. It is updated once for all oracles before they receive a record, so it
 //! already reflects that record.
+//!
+//! The liveness oracles ask how long the cluster has had to recover, in two senses:
+//!
+//! - It is *stable* while no fault is active and all nodes are running.
+//! - It is *settled* while faults and process states do not change, and no more nodes are faulty or
+//!   stopped than it must tolerate. Five Raft nodes with one crashed are settled, but not stable.
+//!
+//! A *slot* is a position in the replicated log, from 1. A node *decides* a slot when it learns
+//! which entry is committed there. An *epoch* is a term, ballot or view. A fault acts through
+//! *primitives*: low-level effects, such as cutting one link.
 
 use std::collections::BTreeSet;
 
@@ -18,8 +28,8 @@ use crate::oracles::Bounds;
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, FaultId, Instant, NodeSelector, Op, Outcome,
-    ProcessState, ProtocolEvent, Record, Role, Span,
+    Address, ClientReport, EventId, EventKind, FaultId, FaultPrimitive, Instant, NodeSelector, Op,
+    Outcome, ProcessState, ProtocolEvent, Record, Role, Span,
 };
 
 /// The actual state of one node.
@@ -85,75 +95,85 @@ pub struct Cut {
 /// The global state of a run.
 #[derive(Clone, Debug)]
 pub struct GroundTruth {
+    pub(crate) facts: ScenarioFacts,
     epoch_noun: &'static str,
+    /// The number of unavailable nodes that the cluster must tolerate.
+    tolerated_nodes: u16,
+    /// The time within which a settled cluster must make progress.
+    progress_bound: Span,
+
     members: Vec<Member>,
+    /// The number of paused or crashed nodes.
+    stopped_count: u32,
+    /// The nodes that have ever been Byzantine.
+    byzantine: Vec<Address>,
+    /// The node that restarted with the last record. The next record reports what it recovered.
+    restarting: Option<Address>,
     current_leaders: Vec<Address>,
     epoch_leaders: OrdMap<u64, EpochLeader>,
+
+    /// The active faults, each with its injection event.
     active_faults: SmallMap<FaultId, EventId>,
-    not_up: u32,
-    stable_since: Option<Instant>,
-    /// The number of unavailable nodes that the cluster must tolerate, and the time within which it
-    /// must then make progress.
-    tolerance: (u16, Span),
-    settled_since: Option<Instant>,
-    pub(crate) facts: ScenarioFacts,
-    /// The highest slot that two different nodes have decided.
-    shared_up_to: u64,
-    logs: LogTracker,
-    history: History,
-    observed_health: ObservedHealth,
     /// The nodes that each fault affects, directly or through their links.
     affected_nodes: SmallMap<FaultId, Vec<Address>>,
     /// For each node, the last time that a fault affecting it was healed.
     last_healed: SmallMap<Address, Instant>,
-    booting: Option<Address>,
+    stable_since: Option<Instant>,
+    settled_since: Option<Instant>,
+
+    logs: LogTracker,
+    /// The highest slot that two different nodes have decided.
+    last_shared_slot: u64,
+    history: History,
+    observed_health: ObservedHealth,
+    has_transactions: bool,
+    /// Whether any write has been acknowledged or any value decided.
+    has_value: bool,
+
+    // What the last record did. The accessor of each field has the details.
     just_restarted: Option<Address>,
     last_truncation: Option<Cut>,
     first_decided: Option<u64>,
     decision: Option<Decision>,
     appended: Option<Entry>,
-    has_transactions: bool,
-    /// Whether any write has been acknowledged or any value decided.
-    has_value: bool,
-    /// The nodes that have ever been Byzantine.
-    byzantine: Vec<Address>,
 }
 
 impl GroundTruth {
     /// Creates the initial state, with `nodes` running nodes and no faults.
     pub fn new(nodes: u16, bounds: &Bounds) -> GroundTruth {
         GroundTruth {
+            facts: ScenarioFacts::default(),
             epoch_noun: bounds.epoch,
+            tolerated_nodes: 0,
+            progress_bound: bounds.progress_within,
             members: vec![Member::default(); usize::from(nodes)],
+            stopped_count: 0,
+            byzantine: Vec::new(),
+            restarting: None,
             current_leaders: Vec::new(),
             epoch_leaders: OrdMap::new(),
             active_faults: SmallMap::new(),
-            not_up: 0,
-            stable_since: Some(Instant::ZERO),
-            tolerance: (0, bounds.progress_within),
-            settled_since: Some(Instant::ZERO),
-            facts: ScenarioFacts::default(),
-            shared_up_to: 0,
-            logs: LogTracker::default(),
-            history: History::default(),
-            observed_health: ObservedHealth::new(nodes, bounds.on_time),
             affected_nodes: SmallMap::new(),
             last_healed: SmallMap::new(),
-            booting: None,
+            stable_since: Some(Instant::ZERO),
+            settled_since: Some(Instant::ZERO),
+            logs: LogTracker::default(),
+            last_shared_slot: 0,
+            history: History::default(),
+            observed_health: ObservedHealth::new(nodes, bounds.on_time),
+            has_transactions: false,
+            has_value: false,
             just_restarted: None,
             last_truncation: None,
             first_decided: None,
             decision: None,
             appended: None,
-            has_transactions: false,
-            has_value: false,
-            byzantine: Vec::new(),
         }
     }
 
     /// Sets the number of unavailable nodes that the cluster must tolerate.
-    pub(crate) fn set_tolerated(&mut self, away: u16) {
-        self.tolerance.0 = away;
+    pub(crate) fn set_tolerated(&mut self, nodes: u16) {
+        self.tolerated_nodes = nodes;
     }
 
     /// Returns the protocol's name for an epoch, such as `term` or `view`.
@@ -166,14 +186,19 @@ impl GroundTruth {
         self.members.len() as u16
     }
 
-    /// Returns the state of a node, or `None` if `who` is not a node of this cluster.
-    pub fn member(&self, who: Address) -> Option<&Member> {
-        self.members.get(usize::from(who.node()?.checked_sub(1)?))
+    /// Returns the state of a node, or `None` if the address is not a node of this cluster.
+    pub fn member(&self, node: Address) -> Option<&Member> {
+        self.members.get(member_index(node)?)
     }
 
     /// Iterates over the nodes in address order.
     pub fn members(&self) -> impl Iterator<Item = (Address, &Member)> {
         (1..).map(Address::Node).zip(&self.members)
+    }
+
+    /// Iterates over the paused or crashed nodes in address order.
+    pub(crate) fn stopped_nodes(&self) -> impl Iterator<Item = Address> {
+        self.members().filter(|(_, member)| member.life != ProcessState::Up).map(|(node, _)| node)
     }
 
     /// Returns the live nodes that act as leader, in the order in which they became leader.
@@ -188,7 +213,7 @@ impl GroundTruth {
 
     /// Returns the highest epoch that has had a leader, and its first leader.
     pub fn last_led(&self) -> Option<(u64, EpochLeader)> {
-        self.epoch_leaders.get_max().map(|(epoch, led)| (*epoch, *led))
+        self.epoch_leaders.get_max().map(|(epoch, leader)| (*epoch, *leader))
     }
 
     /// Iterates over the active faults and their injection events.
@@ -220,11 +245,11 @@ impl GroundTruth {
         self.settled_since.is_some()
     }
 
-    /// Returns whether a stall at `now` counts as a violation. It does not while the cluster is
-    /// allowed time to recover. That time starts when a fault or process state changes, provided
-    /// that the remaining faults are few enough to tolerate.
+    /// Returns whether a stall at `now` counts as a violation. It does not count during the
+    /// recovery time: the first `progress_bound` after the cluster has settled. A cluster that is
+    /// not settled is not recovering, so its stall counts.
     pub fn is_due(&self, now: Instant) -> bool {
-        self.settled_since.is_none_or(|since| now.since(since) >= self.tolerance.1)
+        self.settled_since.is_none_or(|since| now.since(since) >= self.progress_bound)
     }
 
     /// Returns the committed log.
@@ -237,8 +262,11 @@ impl GroundTruth {
         &self.history
     }
 
-    /// Returns whether a response with this outcome rejects or aborts its request. A write-once
-    /// register, such as single-decree Paxos, serves a write by refusing it once it has a value.
+    /// Returns whether a response with this outcome rejects or aborts its request.
+    ///
+    /// `Refused` has two meanings. With transactions, or before any value exists, the request
+    /// failed. Otherwise it is the correct response of a write-once register, such as single-decree
+    /// Paxos, that already has its value.
     pub(crate) fn is_rejection(&self, outcome: Outcome) -> bool {
         match outcome {
             Outcome::Refused => self.has_transactions || !self.has_value,
@@ -253,15 +281,20 @@ impl GroundTruth {
 
     /// Returns whether a node's role and log are known. They are not once it has been Byzantine,
     /// because its protocol events are ignored from then on.
-    pub(crate) fn knows(&self, node: Address) -> bool {
+    pub(crate) fn was_never_byzantine(&self, node: Address) -> bool {
         !self.byzantine.contains(&node)
     }
 
     /// Returns whether a fault affects `node` or one of its links, or did so within the last
     /// `span`.
     pub fn held_within(&self, node: Address, now: Instant, span: Span) -> bool {
-        self.affected_nodes.values().any(|held| held.contains(&node))
-            || self.last_healed.get(&node).is_some_and(|freed| now.since(*freed) < span)
+        self.is_faulty(node)
+            || self.last_healed.get(&node).is_some_and(|healed_at| now.since(*healed_at) < span)
+    }
+
+    /// Returns whether a fault affects `node` or one of its links.
+    pub(crate) fn is_faulty(&self, node: Address) -> bool {
+        self.affected_nodes.values().any(|nodes| nodes.contains(&node))
     }
 
     /// Returns the restarted node whose recovered log became known with the trace record just
@@ -293,149 +326,176 @@ impl GroundTruth {
 
     /// Updates the state from one record.
     pub fn observe(&mut self, record: &Record) {
-        (self.last_truncation, self.first_decided, self.decision, self.appended) =
-            (None, None, None, None);
-        self.resolve_recovered_log(record);
+        // These fields describe a single record, so forget those of the previous one.
+        self.last_truncation = None;
+        self.first_decided = None;
+        self.decision = None;
+        self.appended = None;
+
+        self.finish_restart(record);
         self.history.observe(record);
         self.observed_health.observe(record);
+
         match (&record.what, record.who) {
-            (EventKind::Noted(note), Some(who)) => self.observe_protocol_event(record, who, note),
-            (EventKind::Life(process_state), Some(who)) => {
-                self.on_process_state(record, who, *process_state);
-            }
-            (EventKind::Booted, Some(who)) => self.booted(who),
-            (EventKind::Forgot { .. }, Some(who)) => self.undo_unshared_decisions(who),
-            (EventKind::Client(note), _) => self.observe_client_report(record, note),
+            (EventKind::Noted(event), Some(node)) => self.on_protocol_event(record, node, event),
+            (EventKind::Life(state), Some(node)) => self.on_process_state(record, node, *state),
+            (EventKind::Booted, Some(node)) => self.on_boot(node),
+            // A crash has lost disk writes.
+            (EventKind::Forgot { .. }, Some(node)) => self.undo_unshared_decisions(node),
+            (EventKind::Client(report), _) => self.on_client_report(record, report),
             (EventKind::Injected(fault), _) => {
                 self.active_faults.insert(*fault, record.id);
-                self.update_stable_since(record.at);
+                self.update_stability(record.at);
             }
+            // One primitive of a fault has been applied.
             (EventKind::Pulled { fault, lever: primitive }, _) => {
                 self.byzantine.extend(newly_byzantine(record));
-                let (one, two) = primitive.groups();
-                let groups = || std::iter::once(one).chain(two).map(NodeSelector::members);
-                // Record the nodes that the fault affects. Record none if it involves a monitor: a
-                // cut link between a monitor and a node, for example, impairs only the monitor's
-                // view.
-                let watches =
-                    |group: &[Address]| matches!(group.first(), Some(Address::Monitor(_)));
-                let held = self.affected_nodes.entry(*fault).or_default();
-                for node in groups().filter(|_| !groups().any(watches)).flatten() {
-                    if node.is_node() && !held.contains(node) {
-                        held.push(*node);
-                    }
-                }
-                self.update_stable_since(record.at);
+                self.record_affected_nodes(*fault, primitive);
+                self.update_stability(record.at);
             }
             (EventKind::Healed(fault), _) => {
-                for node in self.affected_nodes.remove(fault).into_iter().flatten() {
+                for node in self.affected_nodes.remove(fault).unwrap_or_default() {
                     self.last_healed.insert(node, record.at);
                 }
                 self.active_faults.remove(fault);
-                self.update_stable_since(record.at);
+                self.update_stability(record.at);
             }
             _ => {}
         }
     }
 
-    fn member_mut(&mut self, who: Address) -> Option<&mut Member> {
-        self.members.get_mut(usize::from(who.node()?.checked_sub(1)?))
+    fn member_mut(&mut self, node: Address) -> Option<&mut Member> {
+        self.members.get_mut(member_index(node)?)
     }
 
-    fn update_stable_since(&mut self, now: Instant) {
-        let stable = self.active_faults.is_empty() && self.not_up == 0;
-        self.stable_since = stable.then(|| self.stable_since.unwrap_or(now));
+    /// Records the nodes that one primitive effect of a fault applies to.
+    fn record_affected_nodes(&mut self, fault: FaultId, primitive: &FaultPrimitive) {
+        let affected = self.affected_nodes.entry(fault).or_default();
+        let (targets, receivers) = primitive.groups();
+        let groups = [targets.members(), receivers.map(NodeSelector::members).unwrap_or_default()];
+
+        // Record none if a monitor is involved: a cut link between a monitor and a node, for
+        // example, impairs only the monitor's view.
+        if groups.iter().any(|group| matches!(group.first(), Some(Address::Monitor(_)))) {
+            return;
+        }
+        for node in groups.into_iter().flatten() {
+            if node.is_node() && !affected.contains(node) {
+                affected.push(*node);
+            }
+        }
+    }
+
+    /// Updates `stable_since` and `settled_since`, after a fault or a process state has changed.
+    fn update_stability(&mut self, now: Instant) {
+        if self.active_faults.is_empty() && self.stopped_count == 0 {
+            self.stable_since.get_or_insert(now);
+        } else {
+            self.stable_since = None;
+        }
+        // Every change restarts the settled period, even if the cluster was settled before it.
         self.settled_since = self.is_tolerated().then_some(now);
     }
 
     /// Returns whether few enough nodes are faulty or stopped that the rest must make progress. A
     /// fault that targets no node, such as a load surge, never counts as tolerated.
     fn is_tolerated(&self) -> bool {
-        let held = |fault: &FaultId| self.affected_nodes.get(fault).filter(|held| !held.is_empty());
-        if !self.active_faults.keys().all(|fault| held(fault).is_some()) {
-            return false;
+        let mut unavailable: BTreeSet<Address> = BTreeSet::new();
+        for fault in self.active_faults.keys() {
+            match self.affected_nodes.get(fault) {
+                Some(nodes) if !nodes.is_empty() => unavailable.extend(nodes),
+                _ => return false,
+            }
         }
-        let down = self.members().filter(|(_, member)| member.life != ProcessState::Up);
-        let away: BTreeSet<Address> = down
-            .map(|(who, _)| who)
-            .chain(self.active_faults.keys().filter_map(held).flatten().copied())
-            .collect();
-        away.len() <= usize::from(self.tolerance.0)
+        unavailable.extend(self.stopped_nodes());
+        unavailable.len() <= usize::from(self.tolerated_nodes)
     }
 
-    /// Clears the log of a node that just rebooted, unless `record` reports the log that the node
-    /// recovered. Such a report always comes directly after the boot, so without one the log is
-    /// empty.
-    fn resolve_recovered_log(&mut self, record: &Record) {
-        let restores = matches!(record.what, EventKind::Noted(ProtocolEvent::Restored(_)));
-        self.just_restarted = self.booting.take().or(record.who.filter(|_| restores));
-        if let Some(who) = self.just_restarted
-            && !(restores && record.who == Some(who))
-            && let Some(member) = self.member_mut(who)
+    fn on_process_state(&mut self, record: &Record, node: Address, state: ProcessState) {
+        let Some(member) = self.member_mut(node) else { return };
+        let was_running = member.life == ProcessState::Up;
+        let is_running = state == ProcessState::Up;
+        member.life = state;
+        member.changed = record.id;
+        if state == ProcessState::Down {
+            member.has_booted = true;
+            member.role = Role::Follower;
+            self.current_leaders.retain(|leader| *leader != node);
+        }
+
+        if was_running && !is_running {
+            self.stopped_count += 1;
+        } else if is_running && !was_running {
+            self.stopped_count -= 1;
+        }
+        self.update_stability(record.at);
+    }
+
+    /// Notes a node's first boot. On a restart, resets its role and epoch, and leaves its log to
+    /// `finish_restart`.
+    fn on_boot(&mut self, node: Address) {
+        let Some(member) = self.member_mut(node) else { return };
+        if !member.has_booted {
+            member.has_booted = true;
+            return;
+        }
+        member.role = Role::Follower;
+        member.epoch = 0;
+        member.held_before = member.log.matching_prefix_len();
+        self.restarting = Some(node);
+        self.current_leaders.retain(|leader| *leader != node);
+    }
+
+    /// Sets `just_restarted`, and clears the log of that node unless `record` reports the log that
+    /// the node recovered (`Restored`). Such a report always comes directly after the boot, so
+    /// without one the log is empty.
+    fn finish_restart(&mut self, record: &Record) {
+        let restored_node = match record.what {
+            EventKind::Noted(ProtocolEvent::Restored(_)) => record.who,
+            _ => None,
+        };
+        self.just_restarted = self.restarting.take().or(restored_node);
+        if let Some(node) = self.just_restarted
+            && restored_node != Some(node)
+            && let Some(member) = self.member_mut(node)
         {
             member.log = Log::default();
         }
     }
 
-    fn booted(&mut self, who: Address) {
-        let Some(member) = self.member_mut(who) else { return };
-        if std::mem::replace(&mut member.has_booted, true) {
-            (member.role, member.epoch) = (Role::Follower, 0);
-            member.held_before = member.log.matching_prefix_len();
-            self.booting = Some(who);
-            self.current_leaders.retain(|leader| *leader != who);
-        }
-    }
-
-    fn on_process_state(&mut self, record: &Record, who: Address, process_state: ProcessState) {
-        let Some(member) = self.member_mut(who) else { return };
-        let was = std::mem::replace(&mut member.life, process_state);
-        member.changed = record.id;
-        if process_state == ProcessState::Down {
-            member.has_booted = true;
-            member.role = Role::Follower;
-            self.current_leaders.retain(|leader| *leader != who);
-        }
-        self.not_up += u32::from(was == ProcessState::Up && process_state != ProcessState::Up);
-        self.not_up -= u32::from(was != ProcessState::Up && process_state == ProcessState::Up);
-        self.update_stable_since(record.at);
-    }
-
-    fn observe_client_report(&mut self, record: &Record, note: &ClientReport) {
-        self.has_value |= matches!(note, ClientReport::Returned { outcome: Outcome::Written, .. });
-        if let ClientReport::Returned { outcome: Outcome::Written, op: Op::Write { .. }, .. } = note
+    /// If a client's write has been acknowledged, marks its slot in the decided log.
+    fn on_client_report(&mut self, record: &Record, report: &ClientReport) {
+        let ClientReport::Returned { outcome: Outcome::Written, op, .. } = report else { return };
+        self.has_value = true;
+        if let Op::Write { .. } = op
             && let Some(slot) = self.history.just_completed().and_then(|operation| operation.slot)
         {
             self.logs.acknowledge(slot, record.id);
         }
     }
 
-    fn observe_protocol_event(&mut self, record: &Record, who: Address, note: &ProtocolEvent) {
-        let Some(index) = who.node().and_then(|number| number.checked_sub(1)) else { return };
-        let Some(member) = self.members.get_mut(usize::from(index)) else { return };
-        match note {
+    fn on_protocol_event(&mut self, record: &Record, node: Address, event: &ProtocolEvent) {
+        let Some(index) = member_index(node) else { return };
+        let Some(member) = self.members.get_mut(index) else { return };
+        match event {
             ProtocolEvent::Role { role, epoch } => {
-                (member.role, member.epoch, member.took_role) = (*role, *epoch, record.id);
+                member.role = *role;
+                member.epoch = *epoch;
+                member.took_role = record.id;
                 member.is_learner = *role == Role::Listener;
-                self.current_leaders.retain(|leader| *leader != who);
-                if role.is_alone() {
-                    self.current_leaders.push(who);
-                    let led = EpochLeader { by: who, event: record.id };
-                    self.epoch_leaders.entry(*epoch).or_insert(led);
-                }
+                self.update_leaders(record, node, *role, *epoch);
             }
             ProtocolEvent::Voted { epoch, .. } => member.epoch = member.epoch.max(*epoch),
-            ProtocolEvent::Appended { slot, entry } => {
-                if let Some(len) = slot.checked_sub(1).filter(|len| *len <= member.log.len()) {
-                    let cut = member.log.truncate(len);
-                    self.last_truncation = cut.map(|entry| Cut { slot: *slot, entry });
-                    self.appended = Some(member.log.push(*entry, record.id));
-                    member.log.extend_match(&self.logs);
-                }
+            // An append overwrites the log from its slot on. One that would leave a gap is ignored.
+            ProtocolEvent::Appended { slot, entry }
+                if (1..=member.log.len() + 1).contains(slot) =>
+            {
+                self.last_truncation = truncate_from(&mut member.log, *slot);
+                self.appended = Some(member.log.push(*entry, record.id));
+                member.log.extend_match(&self.logs);
             }
             ProtocolEvent::Truncated { from } => {
-                let cut = member.log.truncate(from.saturating_sub(1));
-                self.last_truncation = cut.map(|entry| Cut { slot: (*from).max(1), entry });
+                self.last_truncation = truncate_from(&mut member.log, (*from).max(1));
             }
             ProtocolEvent::Restored(slots) => {
                 member.log.restore(slots, record.id);
@@ -443,23 +503,66 @@ impl GroundTruth {
             }
             ProtocolEvent::TransactionBegan { .. } => self.has_transactions = true,
             ProtocolEvent::Decided { slot, entry } if *slot > 0 => {
-                let epoch = member.epoch;
+                let decision = Decision::new(*entry, node, member.epoch, record.id);
                 self.has_value = true;
-                self.decide(*slot, Decision::new(*entry, who, epoch, record.id));
+                self.decide(*slot, decision);
             }
             _ => {}
         }
     }
 
-    /// Forgets the last decisions if only `who` has made them and none is an acknowledged write.
-    /// They may have counted a vote that `who` has just lost before it was synced or sent.
-    fn undo_unshared_decisions(&mut self, who: Address) {
+    fn update_leaders(&mut self, record: &Record, node: Address, role: Role, epoch: u64) {
+        self.current_leaders.retain(|leader| *leader != node);
+        // The roles that only one node may have at a time are leader and primary.
+        let is_leader = role.is_alone();
+        if is_leader {
+            self.current_leaders.push(node);
+            self.epoch_leaders.entry(epoch).or_insert(EpochLeader { by: node, event: record.id });
+        }
+    }
+
+    /// Records that a node has decided `slot`. Only the first decision of a slot enters the decided
+    /// log. A later one by another node shows that the slot is shared.
+    fn decide(&mut self, slot: u64, decision: Decision) {
+        if let Some(first) = self.logs.find(slot) {
+            if first.by != decision.by {
+                self.last_shared_slot = self.last_shared_slot.max(slot);
+            }
+            self.decision = Some(*first);
+            return;
+        }
+
+        let len_before = self.logs.len();
+        self.logs.decide(slot, decision);
+        self.first_decided = Some(slot);
+        self.decision = Some(decision);
+        // An entry's value is the key of its request, or 0 if it has none.
+        if decision.entry.value != 0 {
+            self.history.record_decided_slot(decision.entry.value, slot);
+        }
+
+        // A decision that fills a gap extends the decided log by several slots. `extend_match`
+        // advances by one slot, so call it once for each.
+        for _ in len_before..self.logs.len() {
+            for member in &mut self.members {
+                member.log.extend_match(&self.logs);
+            }
+        }
+    }
+
+    /// Removes the decisions at the end of the decided log that only `node` has made, back to the
+    /// last acknowledged write.
+    ///
+    /// `node` has just lost disk writes. In some protocols, a node counts its own vote before that
+    /// vote is synced or sent. Its latest decisions may then rest on a vote that no longer exists,
+    /// and no other node or client has seen them.
+    fn undo_unshared_decisions(&mut self, node: Address) {
         if !self.facts.can_undo_decisions {
             return;
         }
-        let kept = self.shared_up_to.max(self.logs.acknowledged());
+        let len_min = self.last_shared_slot.max(self.logs.acknowledged());
         let mut len = self.logs.len();
-        while len > kept && self.logs.get(len).is_some_and(|decision| decision.by == who) {
+        while len > len_min && self.logs.get(len).is_some_and(|decision| decision.by == node) {
             len -= 1;
         }
         if len < self.logs.len() {
@@ -470,25 +573,15 @@ impl GroundTruth {
             }
         }
     }
+}
 
-    fn decide(&mut self, slot: u64, decision: Decision) {
-        let before = self.logs.len();
-        if let Some(first) = self.logs.find(slot) {
-            if first.by != decision.by {
-                self.shared_up_to = self.shared_up_to.max(slot);
-            }
-            self.decision = Some(*first);
-            return;
-        }
-        self.logs.decide(slot, decision);
-        (self.first_decided, self.decision) = (Some(slot), Some(decision));
-        if decision.entry.value != 0 {
-            self.history.record_decided_slot(decision.entry.value, slot);
-        }
-        for _ in before..self.logs.len() {
-            for member in &mut self.members {
-                member.log.extend_match(&self.logs);
-            }
-        }
-    }
+/// Returns a node's index in `GroundTruth::members`, or `None` for a client or monitor.
+fn member_index(address: Address) -> Option<usize> {
+    Some(usize::from(address.node()?.checked_sub(1)?))
+}
+
+/// Removes the entries from `slot` on. Returns `None` if there were none.
+fn truncate_from(log: &mut Log, slot: u64) -> Option<Cut> {
+    let entry = log.truncate(slot - 1)?;
+    Some(Cut { slot, entry })
 }

@@ -3,6 +3,16 @@
 //! Logs are never compared entry by entry. Each entry carries a chain hash of itself and all
 //! earlier entries, so two logs are equal up to a slot if their hashes match there, and binary
 //! search finds where they diverge. The 1 in 2^64 risk of a hash collision is accepted.
+//!
+//! A *slot* is a position in a log, from 1. The type `Slot`, however, is the content of one: a
+//! request and its epoch (term, ballot or view). The *decided log* (`LogTracker`) holds the first
+//! entry that any node committed in each slot. Each node's `Log` tracks how far it matches:
+//!
+//! ```text
+//! slot          1  2  3  4
+//! decided log   a  b  c
+//! node's log    a  b  x  y     matching_prefix_len = 2
+//! ```
 
 use std::collections::BTreeMap;
 
@@ -23,8 +33,9 @@ pub struct Entry {
     pub event: EventId,
 }
 
-fn chain_hash(before: u64, slot: Slot) -> u64 {
-    mix(before ^ mix(slot.epoch ^ mix(slot.value ^ mix(slot.content))))
+/// Extends the chain hash of a log by one entry.
+fn chain_hash(previous_hash: u64, slot: Slot) -> u64 {
+    mix(previous_hash ^ mix(slot.epoch ^ mix(slot.value ^ mix(slot.content))))
 }
 
 /// One node's log. Slots are numbered from 1.
@@ -58,11 +69,11 @@ impl Log {
 
     /// Returns the length of the common prefix of two logs.
     pub fn common(&self, other: &Log) -> u64 {
-        let same = |slot| match (self.get(slot), other.get(slot)) {
-            (Some(a), Some(b)) => a.chain == b.chain,
-            _ => false,
-        };
-        last_true(self.len().min(other.len()), same)
+        last_true(self.len().min(other.len()), |slot| self.hash_at(slot) == other.hash_at(slot))
+    }
+
+    fn hash_at(&self, slot: u64) -> Option<u64> {
+        self.get(slot).map(|entry| entry.chain)
     }
 
     /// Appends an entry.
@@ -84,50 +95,57 @@ impl Log {
 
     /// Replaces the log's contents. Entries in the common prefix keep their original trace records.
     pub(super) fn restore(&mut self, slots: &[Slot], event: EventId) {
-        let same = |slot: &(&Slot, &Entry)| *slot.0 == slot.1.slot;
-        let common = slots.iter().zip(self.entries.iter()).take_while(same).count();
-        self.truncate(common as u64);
-        for slot in &slots[common..] {
+        let pairs = slots.iter().zip(self.entries.iter());
+        let common_len = pairs.take_while(|(slot, entry)| **slot == entry.slot).count();
+        self.truncate(common_len as u64);
+        for slot in &slots[common_len..] {
             self.push(*slot, event);
         }
     }
 
     /// Increments `matching_prefix_len` if this log's next entry matches the committed log. One
     /// step is enough, because a single append or commit adds at most one matching entry.
-    pub(super) fn extend_match(&mut self, log_tracker: &LogTracker) {
+    pub(super) fn extend_match(&mut self, decided: &LogTracker) {
         let next = self.matching_prefix_len + 1;
-        if next > log_tracker.len() || next > self.len() {
+        if next > decided.len() || next > self.len() {
             return;
         }
-        let decided = if next == log_tracker.len() {
-            Some(log_tracker.cumulative_hash)
+        // The hash of the last decided slot is cached, so it needs no lookup.
+        let decided_hash = if next == decided.len() {
+            Some(decided.cumulative_hash)
         } else {
-            log_tracker.hash_at(next)
+            decided.hash_at(next)
         };
-        if self.get(next).map(|entry| entry.chain) == decided {
+        if self.hash_at(next) == decided_hash {
             self.matching_prefix_len = next;
         }
     }
 
     /// Recomputes the length of the prefix that matches the decided log.
-    pub(super) fn recompute_match(&mut self, log_tracker: &LogTracker) {
-        let same = |slot| self.get(slot).map(|entry| entry.chain) == log_tracker.hash_at(slot);
-        self.matching_prefix_len = last_true(self.len().min(log_tracker.len()), same);
+    pub(super) fn recompute_match(&mut self, decided: &LogTracker) {
+        let len = self.len().min(decided.len());
+        self.matching_prefix_len =
+            last_true(len, |slot| self.hash_at(slot) == decided.hash_at(slot));
     }
 }
 
-/// Binary-searches for the last slot in `1..=len` that satisfies `holds`, or returns 0 if none
-/// does. The slots that satisfy `holds` must form a prefix.
-fn last_true(len: u64, holds: impl Fn(u64) -> bool) -> u64 {
-    if len == 0 || holds(len) {
+/// Binary-searches for the last slot in `1..=len` that satisfies `predicate`, or returns 0 if none
+/// does. The slots that satisfy it must form a prefix.
+fn last_true(len: u64, predicate: impl Fn(u64) -> bool) -> u64 {
+    if len == 0 || predicate(len) {
         return len;
     }
-    let (mut low, mut high) = (0, len);
-    while high - low > 1 {
-        let middle = low + (high - low) / 2;
-        if holds(middle) { low = middle } else { high = middle }
+    let mut known_true = 0;
+    let mut known_false = len;
+    while known_false - known_true > 1 {
+        let middle = known_true + (known_false - known_true) / 2;
+        if predicate(middle) {
+            known_true = middle;
+        } else {
+            known_false = middle;
+        }
     }
-    low
+    known_true
 }
 
 /// The first decision made for a slot.
@@ -164,6 +182,7 @@ pub struct LogTracker {
     out_of_order: BTreeMap<u64, Decision>,
     /// For each epoch, the last slot decided in that epoch or an earlier one.
     last_slot_by_epoch: BTreeMap<u64, u64>,
+    /// The last slot that contains an acknowledged write.
     acknowledged: u64,
     /// Cumulative hash of the decided log, up to its first undecided slot.
     cumulative_hash: u64,
@@ -221,7 +240,9 @@ impl LogTracker {
         self.last_slot_by_epoch.entry(decision.epoch).or_default();
         // Each epoch maps to the last slot decided in it or in an earlier epoch. Update the later
         // epochs too, since a stale leader may decide a slot after they have begun.
-        self.last_slot_by_epoch.range_mut(decision.epoch..).for_each(|(_, last)| *last = slot);
+        for (_, last_slot) in self.last_slot_by_epoch.range_mut(decision.epoch..) {
+            *last_slot = slot;
+        }
     }
 
     /// Shortens the decided prefix to `len` slots.
@@ -240,11 +261,12 @@ impl LogTracker {
     /// Records that a decided write was acknowledged to its client.
     pub(super) fn acknowledge(&mut self, slot: u64, event: EventId) {
         let Some(index) = slot.checked_sub(1) else { return };
-        let place = self
-            .decided_prefix
-            .get_mut(index as usize)
-            .or_else(|| self.out_of_order.get_mut(&slot));
-        if let Some(decision) = place {
+        let decision = if slot <= self.len() {
+            self.decided_prefix.get_mut(index as usize)
+        } else {
+            self.out_of_order.get_mut(&slot)
+        };
+        if let Some(decision) = decision {
             decision.acknowledged.get_or_insert(event);
             self.acknowledged = self.acknowledged.max(slot);
         }

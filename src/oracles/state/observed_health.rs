@@ -2,8 +2,19 @@
 //!
 //! A gray failure is a disagreement between two views of a node (Huang et al. 2017): it is
 //! unhealthy to users but healthy to the monitor. Both views are derived from client and monitor
-//! reports, never from ground truth. They combine into four states, and the time spent in each is
-//! tracked.
+//! reports, never from ground truth. They combine into four states, the cells of a two-by-two table
+//! (`Cell`), and the time spent in each is tracked.
+//!
+//! ```text
+//!                      monitor: healthy   monitor: unhealthy
+//! users: healthy       Well               Alarm
+//! users: unhealthy     Gray               Detected
+//! ```
+//!
+//! The users' view comes from a sliding window of their request *attempts*, of which the late and
+//! unanswered ones are *bad*. A monitor's view is its latest verdict. In a *service graph* (a
+//! scenario of services that call each other), clients also act as monitors, and `ServiceBaselines`
+//! adds further conditions for an instance to count as unhealthy.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -79,7 +90,9 @@ impl Users {
     /// Counts one request attempt. `bad` means that its response was late or missing.
     pub const fn add(&mut self, bad: bool) {
         self.all += 1;
-        self.bad += bad as u32;
+        if bad {
+            self.bad += 1;
+        }
     }
 }
 
@@ -117,8 +130,15 @@ pub struct NodeHealth {
 impl NodeHealth {
     /// Returns the total time spent in `cell` up to `now`.
     pub fn time_in(&self, cell: Cell, now: Instant) -> Span {
-        let here = if cell == self.cell { now.since(self.since) } else { Span::ZERO };
-        self.time_in_state[cell as usize] + here
+        let ongoing = if cell == self.cell { now.since(self.since) } else { Span::ZERO };
+        self.time_in_state[cell as usize] + ongoing
+    }
+
+    fn enter(&mut self, state: Cell, record: &Record) {
+        self.time_in_state[self.cell as usize] = self.time_in(self.cell, record.at);
+        self.cell = state;
+        self.since = record.at;
+        self.began = record.id;
     }
 }
 
@@ -141,23 +161,35 @@ pub struct ObservedHealth {
     on_time: Span,
     nodes: u16,
     monitors: Vec<MonitorConfig>,
-    /// Recent request attempts, oldest first, as (time, node index, whether the response was late
-    /// or missing).
-    window: VecDeque<(Instant, u16, bool)>,
+    /// Recent request attempts, oldest first.
+    window: VecDeque<Attempt>,
+    /// The counts of the attempts in `window`, by node index.
     users: Vec<Users>,
-    /// One entry per monitor and node, at index `monitor * nodes + node`.
+    /// One entry per monitor and node, at their `health_index`.
     health_records: Vec<NodeHealth>,
+    /// The transitions caused by the last record.
     changes: Vec<Change>,
     /// The latency baselines of a service graph, in which the clients also act as monitors. `None`
     /// for other protocols.
     services: Option<ServiceBaselines>,
 }
 
+/// A request attempt that has ended.
+#[derive(Clone, Copy, Debug)]
+struct Attempt {
+    at: Instant,
+    node_index: u16,
+    /// Whether the response was late or missing.
+    is_bad: bool,
+}
+
 /// The baseline against which the health of a service graph's instances is judged. Services have no
 /// common latency bound, and may fail some requests even without a fault.
 #[derive(Clone, Debug, Default)]
 struct ServiceBaselines {
+    /// Whether a fault has ever been injected.
     has_fault: bool,
+    /// The mean latency of each instance before the first fault, by node index.
     baseline_latencies: Vec<BaselineLatency>,
     /// The (client, instance) pairs in which the client has called the instance at least once.
     called: BTreeSet<(Address, Address)>,
@@ -166,6 +198,30 @@ struct ServiceBaselines {
 /// Minimum percentage of recent attempts that must be late or unanswered for a service instance to
 /// count as unhealthy.
 const SERVICE_BAD_PERCENT: u32 = 10;
+
+impl ServiceBaselines {
+    /// Ends the measurement of the baselines, because a fault has been injected.
+    fn freeze(&mut self) {
+        self.has_fault = true;
+        for baseline in &mut self.baseline_latencies {
+            baseline.freeze();
+        }
+    }
+
+    fn record_attempt(&mut self, client: Address, sample: &Sample, node_index: usize) {
+        self.called.insert((client, sample.node));
+        if sample.answered {
+            self.baseline_latencies[node_index].record(sample.took);
+        }
+    }
+
+    /// Returns whether `client` has called `instance`, and enough attempts on that instance are
+    /// bad.
+    fn is_unhealthy_to(&self, client: Address, instance: Address, attempts: Users) -> bool {
+        self.called.contains(&(client, instance))
+            && attempts.bad * 100 >= attempts.all * SERVICE_BAD_PERCENT
+    }
+}
 
 impl ObservedHealth {
     /// Creates a tracker for `nodes` nodes. A response slower than `on_time` counts as late.
@@ -186,48 +242,67 @@ impl ObservedHealth {
     #[inline]
     pub fn observe(&mut self, record: &Record) {
         self.changes.clear();
-        if let (EventKind::Injected(_), Some(services)) = (&record.what, &mut self.services) {
-            services.has_fault = true;
-            services.baseline_latencies.iter_mut().for_each(BaselineLatency::freeze);
+        if let EventKind::Injected(_) = record.what
+            && let Some(services) = &mut self.services
+        {
+            services.freeze();
         }
-        let (EventKind::Client(note), Some(who)) = (&record.what, record.who) else { return };
-        match note {
-            ClientReport::Watches { probe, within } => self.register_monitor(who, probe, *within),
-            ClientReport::Saw(sample) if !self.monitors.is_empty() => {
-                self.expire(record);
-                let Some(index) = self.node_index(sample.node) else { return };
-                let bad = self.is_bad(sample);
-                if let Some(services) = &mut self.services {
-                    services.called.insert((who, sample.node));
-                    if sample.answered {
-                        services.baseline_latencies[index].is_exceeded(sample.took);
-                    }
-                }
-                self.window.push_back((record.at, index as u16, bad));
-                self.users[index].add(bad);
-                self.update_health_states(index, record);
+
+        let EventKind::Client(report) = &record.what else { return };
+        let Some(reporter) = record.who else { return };
+        match report {
+            // A monitor announces itself.
+            ClientReport::Watches { probe, within } => {
+                self.register_monitor(reporter, probe, *within);
             }
+            // A user's attempt has ended.
+            ClientReport::Saw(sample) if !self.monitors.is_empty() => {
+                self.expire_attempts(record);
+                self.record_attempt(record, reporter, sample);
+            }
+            // A monitor reports a node as healthy or unhealthy.
             ClientReport::Judged { node, healthy, .. } => {
-                self.expire(record);
-                let observer = self.monitors.iter().position(|observer| observer.monitor == who);
-                let (Some(observer), Some(index)) = (observer, self.node_index(*node)) else {
-                    return;
-                };
-                self.health_records[observer * usize::from(self.nodes) + index].ill = !healthy;
-                self.update_health_states(index, record);
+                self.expire_attempts(record);
+                self.record_health_check(record, reporter, *node, *healthy);
             }
             _ => {}
         }
     }
 
+    fn record_attempt(&mut self, record: &Record, client: Address, sample: &Sample) {
+        let Some(node_index) = self.node_index(sample.node) else { return };
+        let is_bad = self.is_bad(sample);
+        if let Some(services) = &mut self.services {
+            services.record_attempt(client, sample, node_index);
+        }
+        self.window.push_back(Attempt { at: record.at, node_index: node_index as u16, is_bad });
+        self.users[node_index].add(is_bad);
+        self.update_health_states(node_index, record);
+    }
+
+    fn record_health_check(
+        &mut self,
+        record: &Record,
+        monitor: Address,
+        node: Address,
+        is_healthy: bool,
+    ) {
+        let Some(monitor_index) = self.monitor_index(monitor) else { return };
+        let Some(node_index) = self.node_index(node) else { return };
+        let index = self.health_index(monitor_index, node_index);
+        self.health_records[index].ill = !is_healthy;
+        self.update_health_states(node_index, record);
+    }
+
     fn register_monitor(&mut self, monitor: Address, probe: &'static str, within: Span) {
-        if self.monitors.iter().any(|observer| observer.monitor == monitor) {
+        if self.monitor_index(monitor).is_some() {
             return;
         }
         let count = usize::from(self.nodes);
         if self.users.is_empty() {
-            self.users = std::iter::repeat_n(Users::default(), count).collect();
+            self.users = vec![Users::default(); count];
         }
+        // Only in a service graph does a client act as a monitor.
         if matches!(monitor, Address::Client(_)) {
             let baseline_latencies = vec![BaselineLatency::default(); count];
             self.services =
@@ -242,42 +317,50 @@ impl ObservedHealth {
         (index < usize::from(self.nodes)).then_some(index)
     }
 
+    fn monitor_index(&self, monitor: Address) -> Option<usize> {
+        self.monitors.iter().position(|config| config.monitor == monitor)
+    }
+
+    /// Returns an index into `health_records`, which has one row of nodes for each monitor.
+    fn health_index(&self, monitor_index: usize, node_index: usize) -> usize {
+        monitor_index * usize::from(self.nodes) + node_index
+    }
+
     /// Drops attempts that have left the sliding window.
-    fn expire(&mut self, record: &Record) {
-        while let Some(&(at, index, bad)) = self.window.front() {
-            if record.at.since(at) <= LATELY {
-                return;
-            }
+    fn expire_attempts(&mut self, record: &Record) {
+        while let Some(&attempt) = self.window.front()
+            && record.at.since(attempt.at) > LATELY
+        {
             self.window.pop_front();
-            let index = usize::from(index);
-            let users = &mut self.users[index];
+            let node_index = usize::from(attempt.node_index);
+            let users = &mut self.users[node_index];
             users.all -= 1;
-            users.bad -= u32::from(bad);
-            self.update_health_states(index, record);
+            if attempt.is_bad {
+                users.bad -= 1;
+            }
+            self.update_health_states(node_index, record);
         }
     }
 
     /// Recomputes a node's state for each monitor and records any transitions.
-    fn update_health_states(&mut self, index: usize, record: &Record) {
-        let (users, node) = (self.users[index], Address::Node(index as u16 + 1));
-        for (k, observer) in self.monitors.iter().enumerate() {
-            let unhealthy_to_users = users.find_ill()
-                && self.services.as_ref().is_none_or(|services| {
-                    services.called.contains(&(observer.monitor, node))
-                        && users.bad * 100 >= users.all * SERVICE_BAD_PERCENT
-                });
-            let at = k * usize::from(self.nodes) + index;
-            let (was, is) = (
-                self.health_records[at].cell,
-                Cell::of(unhealthy_to_users, self.health_records[at].ill),
-            );
-            if was == is {
-                continue;
+    fn update_health_states(&mut self, node_index: usize, record: &Record) {
+        let attempts = self.users[node_index];
+        let node = Address::Node(node_index as u16 + 1);
+        for (monitor_index, &MonitorConfig { monitor, .. }) in self.monitors.iter().enumerate() {
+            // In a service graph, the node must also pass the higher threshold for services, and
+            // this monitor must have called it.
+            let mut is_unhealthy_to_users = attempts.find_ill();
+            if is_unhealthy_to_users && let Some(services) = &self.services {
+                is_unhealthy_to_users = services.is_unhealthy_to(monitor, node, attempts);
             }
-            let health = &mut self.health_records[at];
-            health.time_in_state[was as usize] = health.time_in(was, record.at);
-            (health.cell, health.since, health.began) = (is, record.at, record.id);
-            self.changes.push(Change { monitor: observer.monitor, node, was, is });
+
+            let index = self.health_index(monitor_index, node_index);
+            let health = &mut self.health_records[index];
+            let state = Cell::of(is_unhealthy_to_users, health.ill);
+            if state != health.cell {
+                self.changes.push(Change { monitor, node, was: health.cell, is: state });
+                health.enter(state, record);
+            }
         }
     }
 
@@ -299,10 +382,10 @@ impl ObservedHealth {
 
     /// Iterates over the monitors, each with the health of `node` as observed by it and by users.
     pub fn of(&self, node: Address) -> impl Iterator<Item = (&MonitorConfig, &NodeHealth)> {
-        let nodes = usize::from(self.nodes);
-        let index = self.node_index(node);
-        self.monitors.iter().enumerate().filter_map(move |(k, observer)| {
-            Some((observer, self.health_records.get(k * nodes + index?)?))
+        let node_index = self.node_index(node);
+        self.monitors.iter().enumerate().filter_map(move |(monitor_index, config)| {
+            let index = self.health_index(monitor_index, node_index?);
+            Some((config, &self.health_records[index]))
         })
     }
 
@@ -312,12 +395,17 @@ impl ObservedHealth {
     /// after a fault has been injected, and a late response must also be far slower than before the
     /// fault.
     pub fn is_bad(&self, sample: &Sample) -> bool {
-        let is_unusual = |services: &ServiceBaselines| {
-            let mut usual =
-                self.node_index(sample.node).map(|index| services.baseline_latencies[index]);
-            let is_slow = usual.as_mut().is_some_and(|usual| usual.is_exceeded(sample.took));
-            services.has_fault && (is_slow || !sample.answered)
-        };
-        is_bad(sample, self.on_time) && self.services.as_ref().is_none_or(is_unusual)
+        if !is_bad(sample, self.on_time) {
+            return false;
+        }
+        let Some(services) = &self.services else { return true };
+        if !services.has_fault {
+            return false;
+        }
+        if !sample.answered {
+            return true;
+        }
+        let Some(node_index) = self.node_index(sample.node) else { return false };
+        services.baseline_latencies[node_index].is_exceeded(sample.took)
     }
 }

@@ -9,6 +9,15 @@
 //! linearizable if and only if no read precedes its write, no two forward zones overlap, and no
 //! backward zone lies within a forward one.
 //!
+//! For example, this stale read makes the zone of 1 forward, and the backward zone of 2 lies within
+//! it:
+//!
+//! ```text
+//! operations   [write 1]   [write 2]   [read 1]
+//! zone of 1            |-------------->|          forward
+//! zone of 2                |<------|              backward
+//! ```
+//!
 //! Responses are processed in time order. A cluster's earliest response therefore never changes,
 //! clusters are created in that order, and the latest invocation only increases. So each response
 //! is checked only against the neighbours of the one zone that it changes, in O(log n + clients).
@@ -22,7 +31,7 @@ use crate::sim::collections::ChunkedList;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct RegisterOp {
     /// The request's `CallId::key`, or 0 for the implicit initial write.
-    pub key: u64,
+    pub request_id: u64,
     /// Invocation time.
     pub invoked_at: u64,
     /// Response time, or `PENDING` if the operation is pending.
@@ -37,6 +46,9 @@ pub(crate) const FIRST_TIME: u64 = 2;
 /// Placeholder for the response time of an operation that has no response yet. It is later than
 /// every real time.
 pub(crate) const PENDING: u64 = u64::MAX;
+
+/// Index in `Register::zones` of the zone of the initial, empty state.
+const INITIAL_ZONE: usize = 0;
 
 /// The contents of a register. `None` is the initial, empty state.
 type Value = Option<u64>;
@@ -59,17 +71,25 @@ impl Zone {
     }
 }
 
+/// Two operations, of which one completed before the other began.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Precedence {
+    pub earlier: RegisterOp,
+    pub later: RegisterOp,
+}
+
 /// A contradiction in a register's history: value A must have been written before value B, and also
 /// B before A.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Cycle {
-    pub values: (Value, Value),
-    /// Evidence that `values.0` precedes `values.1`: an operation on the former that completed
+    pub first: Value,
+    pub second: Value,
+    /// Evidence that `first` precedes `second`: an operation on the former that completed
     /// before an operation on the latter began.
-    pub first_before_second: (RegisterOp, RegisterOp),
-    /// Evidence that `values.1` precedes `values.0`: an operation on the former that completed
+    pub first_before_second: Precedence,
+    /// Evidence that `second` precedes `first`: an operation on the former that completed
     /// before an operation on the latter began.
-    pub second_before_first: (RegisterOp, RegisterOp),
+    pub second_before_first: Precedence,
 }
 
 /// A linearizability violation.
@@ -86,10 +106,10 @@ pub(crate) enum Violation {
 /// The state of the linearizability check for one register.
 #[derive(Clone, Debug)]
 pub(crate) struct Register {
-    /// Writes that have neither completed nor been observed by a completed read. They may or may
-    /// not have taken effect.
+    /// Writes that have neither completed nor been observed by a completed read, by value. They may
+    /// or may not have taken effect.
     pending: OrdMap<u64, RegisterOp>,
-    /// Rejected writes, which must never take effect.
+    /// Rejected writes, by value. They must never take effect.
     rejected: OrdMap<u64, RegisterOp>,
     /// One `Zone` per value that a completed operation wrote or read. A zone is the time interval
     /// in which the register held that value. Sorted by each zone's earliest response.
@@ -105,9 +125,10 @@ impl Register {
     /// Creates an empty register, modelled as an initial write of `None` before all other
     /// operations.
     pub fn new() -> Register {
-        let origin = RegisterOp { key: 0, invoked_at: 0, responded_at: 1, is_read: false };
+        let initial_write =
+            RegisterOp { request_id: 0, invoked_at: 0, responded_at: 1, is_read: false };
         let mut zones = ChunkedList::default();
-        zones.push(Zone { value: None, first: origin, last: origin });
+        zones.push(Zone { value: None, first: initial_write, last: initial_write });
         Register {
             pending: OrdMap::new(),
             rejected: OrdMap::new(),
@@ -128,7 +149,7 @@ impl Register {
     pub fn write_ended(&mut self, value: u64, responded_at: u64) {
         if let Some(write) = self.pending.remove(&value) {
             let write = RegisterOp { responded_at, ..write };
-            self.open_zone(Some(value), write, write);
+            self.open_zone(value, write, write);
         }
     }
 
@@ -138,9 +159,9 @@ impl Register {
     /// Fails if a read already returned the value. The register must not be used after an error.
     pub fn write_rejected(&mut self, value: u64, write: RegisterOp) -> Result<(), Violation> {
         self.pending.remove(&value);
-        let place = self.zone_indexes.get(&value);
-        if let Some(zone) = place.and_then(|place| self.zones.get(*place)) {
-            return Err(Violation::RejectedWriteRead(write, zone.first));
+        if let Some(&index) = self.zone_indexes.get(&value) {
+            // The write never completed, so the first operation in its zone is a read.
+            return Err(Violation::RejectedWriteRead(write, self.zones[index].first));
         }
         self.rejected.insert(value, write);
         Ok(())
@@ -152,63 +173,72 @@ impl Register {
     /// Fails if no ordering of the operations explains the value read. The history then stays
     /// non-linearizable, and the register must not be used again.
     pub fn read_ended(&mut self, value: Value, read: RegisterOp) -> Result<(), Violation> {
-        let Some(place) = self.zone_index(value) else {
-            // No operation on `value` has completed before this read, so the read cannot contradict
-            // the order of other values. It is valid as long as a pending write wrote `value`.
-            let write = value.and_then(|value| self.pending.remove(&value));
-            let Some(write) = write else {
-                let refused = value.and_then(|value| self.rejected.get(&value));
-                return Err(refused.map_or(Violation::Unwritten, |write| {
-                    Violation::RejectedWriteRead(*write, read)
-                }));
-            };
+        let Some(value) = value else { return self.extend_zone(INITIAL_ZONE, read) };
+        match self.zone_indexes.get(&value) {
+            Some(&index) => self.extend_zone(index, read),
+            None => self.read_pending_write(value, read),
+        }
+    }
+
+    /// Records a read of a value on which no operation has completed before. Such a read cannot
+    /// contradict the order of other values. It is valid as long as a pending write wrote the
+    /// value.
+    fn read_pending_write(&mut self, value: u64, read: RegisterOp) -> Result<(), Violation> {
+        if let Some(write) = self.pending.remove(&value) {
             let last = if write.invoked_at < read.invoked_at { read } else { write };
             self.open_zone(value, read, last);
             return Ok(());
-        };
-        let zone = self.zones.get_mut(place).expect("a place is that of a zone");
-        let was = *zone;
-        if read.invoked_at <= was.last.invoked_at {
+        }
+        match self.rejected.get(&value) {
+            Some(write) => Err(Violation::RejectedWriteRead(*write, read)),
+            None => Err(Violation::Unwritten),
+        }
+    }
+
+    fn open_zone(&mut self, value: u64, first: RegisterOp, last: RegisterOp) {
+        self.zone_indexes.insert(value, self.zones.len());
+        self.zones.push(Zone { value: Some(value), first, last });
+    }
+
+    /// Adds a read to the zone of its value, and checks the zone against its neighbours.
+    fn extend_zone(&mut self, index: usize, read: RegisterOp) -> Result<(), Violation> {
+        let zone = &mut self.zones[index];
+        // A read changes the zone only if it is the latest operation to be invoked.
+        if read.invoked_at <= zone.last.invoked_at {
             return Ok(());
         }
+        let was_backward = !zone.is_forward();
         zone.last = read;
-        let zone = *zone;
-        if !was.is_forward() {
-            self.check_earlier_zones(&zone)?;
-        }
-        if zone.is_forward() {
-            if !was.is_forward() {
-                self.forward_zones.insert(zone.first.responded_at, place);
-            }
-            self.check_later_zones(place, &zone)?;
-        }
-        Ok(())
-    }
+        let extended = *zone;
 
-    /// Returns the index in `zones` of a value's time interval. The initial value `None` is at
-    /// index 0.
-    fn zone_index(&self, value: Value) -> Option<usize> {
-        value.map_or(Some(0), |value| self.zone_indexes.get(&value).copied())
-    }
-
-    fn open_zone(&mut self, value: Value, first: RegisterOp, last: RegisterOp) {
-        if let Some(value) = value {
-            self.zone_indexes.insert(value, self.zones.len());
+        // A zone that was already forward keeps its start, so it cannot newly conflict with an
+        // earlier zone.
+        if was_backward {
+            self.check_earlier_zones(&extended)?;
         }
-        self.zones.push(Zone { value, first, last });
+        // Later zones have their earliest response after a backward zone ends, so they cannot
+        // conflict with it yet.
+        if !extended.is_forward() {
+            return Ok(());
+        }
+        // Index the zone if this read has made it forward.
+        if was_backward {
+            self.forward_zones.insert(extended.first.responded_at, index);
+        }
+        self.check_later_zones(index, &extended)
     }
 
     /// Fails if `zone`, the time interval of one value, conflicts with an earlier interval in which
     /// the register must have held a different value (a forward zone). Forward zones are disjoint,
     /// so only the latest needs checking.
     fn check_earlier_zones(&self, zone: &Zone) -> Result<(), Violation> {
-        let begins = zone.last.invoked_at.min(zone.first.responded_at);
-        match self.forward_zones.get_prev(&begins).and_then(|(_, other)| self.zones.get(*other)) {
-            Some(other) if other.last.invoked_at > zone.first.responded_at => {
-                Err(cycle_violation(other, zone))
-            }
-            _ => Ok(()),
+        let start = zone.last.invoked_at.min(zone.first.responded_at);
+        let Some((_, &index)) = self.forward_zones.get_prev(&start) else { return Ok(()) };
+        let earlier = &self.zones[index];
+        if earlier.last.invoked_at > zone.first.responded_at {
+            return Err(cycle_violation(earlier, zone));
         }
+        Ok(())
     }
 
     /// Checks `zone` against the zones created after it. `zone` must be a forward zone, an interval
@@ -217,21 +247,26 @@ impl Register {
     /// A later zone conflicts if its earliest response falls within `zone` and one of its
     /// operations was invoked after `zone` began. Every other zone that the scan visits had an
     /// operation pending when `zone` began, so there is at most one such zone per client.
-    fn check_later_zones(&self, place: usize, zone: &Zone) -> Result<(), Violation> {
-        let after = (place + 1..self.zones.len()).map_while(|index| self.zones.get(index));
-        let mut within = after.take_while(|other| other.first.responded_at < zone.last.invoked_at);
-        match within.find(|other| other.last.invoked_at > zone.first.responded_at) {
-            Some(other) => Err(cycle_violation(zone, other)),
-            None => Ok(()),
+    fn check_later_zones(&self, index: usize, zone: &Zone) -> Result<(), Violation> {
+        for later_index in index + 1..self.zones.len() {
+            let later = &self.zones[later_index];
+            if later.first.responded_at >= zone.last.invoked_at {
+                break;
+            }
+            if later.last.invoked_at > zone.first.responded_at {
+                return Err(cycle_violation(zone, later));
+            }
         }
+        Ok(())
     }
 }
 
 fn cycle_violation(one: &Zone, other: &Zone) -> Violation {
     Violation::Cycle(Box::new(Cycle {
-        values: (one.value, other.value),
-        first_before_second: (one.first, other.last),
-        second_before_first: (other.first, one.last),
+        first: one.value,
+        second: other.value,
+        first_before_second: Precedence { earlier: one.first, later: other.last },
+        second_before_first: Precedence { earlier: other.first, later: one.last },
     }))
 }
 
@@ -240,27 +275,27 @@ mod tests {
     use super::*;
 
     fn read(key: u64, invoked_at: u64, responded_at: u64) -> RegisterOp {
-        RegisterOp { key, invoked_at, responded_at, is_read: true }
+        RegisterOp { request_id: key, invoked_at, responded_at, is_read: true }
     }
 
     fn write(key: u64, invoked_at: u64) -> RegisterOp {
-        RegisterOp { key, invoked_at, responded_at: PENDING, is_read: false }
+        RegisterOp { request_id: key, invoked_at, responded_at: PENDING, is_read: false }
     }
 
     fn cycle_violation(result: Result<(), Violation>) -> (Value, Value) {
         match result {
             Err(Violation::Cycle(clash)) => {
                 assert!(
-                    clash.first_before_second.0.responded_at
-                        < clash.first_before_second.1.invoked_at,
+                    clash.first_before_second.earlier.responded_at
+                        < clash.first_before_second.later.invoked_at,
                     "{clash:?}"
                 );
                 assert!(
-                    clash.second_before_first.0.responded_at
-                        < clash.second_before_first.1.invoked_at,
+                    clash.second_before_first.earlier.responded_at
+                        < clash.second_before_first.later.invoked_at,
                     "{clash:?}"
                 );
-                clash.values
+                (clash.first, clash.second)
             }
             other => panic!("no clash: {other:?}"),
         }

@@ -1,10 +1,16 @@
 //! Oracles for in-doubt transactions: long waits, termination (AC5) and non-blocking.
 //!
-//! A participant that voted YES is in doubt until it learns the outcome. One round trip is normal.
-//! A longer wait is an error, because the participant's locks block others. AC5 is violated only if
-//! no outcome arrives after all failures are repaired. Non-blocking, which two-phase commit does
-//! not guarantee, is violated if a running participant waits beyond the bound, regardless of other
-//! failures.
+//! A participant that voted YES is in doubt until it learns the outcome. One round trip is normal,
+//! but during a longer wait its locks block others. One type checks three properties, which differ
+//! in when the wait counts and how long it may last:
+//!
+//! | Property          | The wait counts while                   | Limit          |
+//! |-------------------|-----------------------------------------|----------------|
+//! | in doubt          | the participant runs                    | latency SLO    |
+//! | non-blocking      | the participant runs                    | progress bound |
+//! | termination (AC5) | no fault is active and all nodes are up | progress bound |
+//!
+//! Two-phase commit guarantees termination, but not non-blocking.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +19,7 @@ use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::finding::format_rounded;
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{
-    Bounds, Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
+    Finding, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions,
 };
 use crate::sim::collections::SmallMap;
 use crate::sim::{
@@ -30,6 +36,7 @@ pub static IN_DOUBT: Kind = Kind {
     make: |bounds, _| Box::new(InDoubtOracle::new(&IN_DOUBT, bounds.on_time)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static IN_DOUBT_PROPERTY: Property = Property {
     kind: &IN_DOUBT,
     guarantee: "no transaction in doubt",
@@ -47,7 +54,7 @@ pub static AC5: Kind = Kind {
     says: "Once failures are repaired, every participant that voted YES decides within the bound \
            (AC5, Bernstein, Hadzilacos and Goodman 1987).",
     hears: SUBSCRIPTIONS,
-    make: |bounds, _| Box::new(InDoubtOracle::with_progress_bound(&AC5, bounds)),
+    make: |bounds, _| Box::new(InDoubtOracle::new(&AC5, bounds.progress_within)),
 };
 
 pub(crate) static AC5_PROPERTY: Property = Property {
@@ -67,7 +74,7 @@ pub static NON_BLOCKING: Kind = Kind {
     says: "A running participant decides within the bound, even if other nodes have failed \
            (Skeen 1981; two-phase commit does not guarantee this).",
     hears: SUBSCRIPTIONS,
-    make: |bounds, _| Box::new(InDoubtOracle::with_progress_bound(&NON_BLOCKING, bounds)),
+    make: |bounds, _| Box::new(InDoubtOracle::new(&NON_BLOCKING, bounds.progress_within)),
 };
 
 pub(crate) static NON_BLOCKING_PROPERTY: Property = Property {
@@ -86,18 +93,21 @@ const SUBSCRIPTIONS: Subscriptions = Subscriptions::TRANSACTIONS
     .and(Subscriptions::REST);
 
 /// A participant's YES vote on a transaction whose outcome it does not know yet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 struct InDoubtVote {
+    transaction: CallId,
     /// Time since which the participant has been running without knowing the transaction's outcome.
     since: Instant,
-    voted: EventId,
+    event: EventId,
 }
 
 /// Tracks the in-doubt transactions of each node.
 #[derive(Clone, Debug)]
 struct InDoubtOracle {
     kind: &'static Kind,
-    within: Span,
+    /// The wait after which a participant is overdue.
+    time_limit: Span,
+    /// The votes, by participant and transaction.
     in_doubt: BTreeMap<(Address, CallId), InDoubtVote>,
     /// The paused or crashed nodes.
     stopped: BTreeSet<Address>,
@@ -113,11 +123,59 @@ struct InDoubtOracle {
     next_check_at: Instant,
 }
 
+impl Oracle for InDoubtOracle {
+    fn kind(&self) -> &'static Kind {
+        self.kind
+    }
+
+    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
+        // Which waits count depends on whether the cluster is stable, so check again on a change.
+        if self.stable_since != truth.stable_since() {
+            self.stable_since = truth.stable_since();
+            self.next_check_at = record.at;
+        }
+        // Oracles receive no reports from a Byzantine node, so its votes would never be resolved.
+        for byzantine in newly_byzantine(record) {
+            self.forget_votes(*byzantine);
+            self.next_check_at = record.at;
+        }
+        if let Some(node) = record.who {
+            self.track_node(record, node);
+        }
+
+        if record.at >= self.next_check_at {
+            self.report_overdue(record, out);
+            self.schedule_next_check(record.at);
+        }
+    }
+
+    fn fork(&self) -> Box<dyn Oracle> {
+        Box::new(self.clone())
+    }
+
+    /// Returns a finding for a wait that has become overdue since the last trace record. Only the
+    /// two liveness properties report this.
+    fn unended(&self, now: Instant) -> Option<Finding> {
+        if self.kind.grade != Severity::Stall {
+            return None;
+        }
+        let (node, vote) = self.overdue(now).into_iter().next()?;
+        let text = describe_wait(node, &vote, now);
+        Some(self.kind.finding(now, vote.event, Subject::Node(node), &[vote.event], text))
+    }
+
+    /// Returns whether any participant has ever waited too long for an outcome. A wait that has
+    /// ended still counts, because the participant's locks blocked other transactions meanwhile.
+    fn stalled(&self, now: Instant) -> bool {
+        self.was_ever_overdue || !self.overdue(now).is_empty()
+    }
+}
+
 impl InDoubtOracle {
-    fn new(kind: &'static Kind, within: Span) -> InDoubtOracle {
+    fn new(kind: &'static Kind, time_limit: Span) -> InDoubtOracle {
         InDoubtOracle {
             kind,
-            within,
+            time_limit,
             in_doubt: BTreeMap::new(),
             stopped: BTreeSet::new(),
             stable_since: Some(Instant::ZERO),
@@ -127,151 +185,129 @@ impl InDoubtOracle {
         }
     }
 
-    fn with_progress_bound(kind: &'static Kind, bounds: &Bounds) -> InDoubtOracle {
-        InDoubtOracle::new(kind, bounds.progress_within)
-    }
-
-    /// Returns the time from which to measure how long participant `who` has waited for a
-    /// transaction's outcome, or `None` if the wait does not count now.
-    ///
-    /// The termination oracle (AC5) counts the wait only while no fault is active and all nodes are
-    /// up. The other oracles count it while `who` is running.
-    fn wait_start(&self, who: Address, doubt: &InDoubtVote) -> Option<Instant> {
-        if std::ptr::eq(self.kind, &raw const AC5) {
-            return self.stable_since.map(|stable| stable.max(doubt.since));
-        }
-        (!self.stopped.contains(&who)).then_some(doubt.since)
-    }
-
-    fn is_overdue(&self, who: Address, doubt: &InDoubtVote, now: Instant) -> bool {
-        self.wait_start(who, doubt).is_some_and(|since| now.since(since) >= self.within)
-    }
-
-    fn in_doubt_transactions(&self, who: Address) -> Vec<(Address, CallId)> {
-        self.in_doubt.keys().filter(|(node, _)| *node == who).copied().collect()
-    }
-
-    fn update_state(&mut self, record: &Record) {
-        for byzantine in newly_byzantine(record) {
-            self.next_check_at = record.at;
-            for key in self.in_doubt_transactions(*byzantine) {
-                self.in_doubt.remove(&key);
-            }
-        }
-        let Some(who) = record.who else { return };
-        if matches!(record.what, EventKind::Life(_)) {
-            self.next_check_at = record.at;
-        }
+    /// Tracks the votes, outcomes and process state of `node`.
+    fn track_node(&mut self, record: &Record, node: Address) {
+        let now = record.at;
         match record.what {
             EventKind::Noted(ProtocolEvent::TransactionVoted { transaction, yes: true }) => {
-                let doubt = InDoubtVote { since: record.at, voted: record.id };
-                self.in_doubt.entry((who, transaction)).or_insert(doubt);
-                self.next_check_at = self.next_check_at.min(record.at + self.within);
+                let vote = InDoubtVote { transaction, since: now, event: record.id };
+                self.in_doubt.entry((node, transaction)).or_insert(vote);
+                self.next_check_at = self.next_check_at.min(now + self.time_limit);
             }
             EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, .. }) => {
-                let ended = self.in_doubt.remove(&(who, transaction));
-                if ended.is_some_and(|doubt| self.is_overdue(who, &doubt, record.at)) {
-                    self.next_check_at = record.at;
+                let resolved = self.in_doubt.remove(&(node, transaction));
+                // The node may have a finding for this wait, so check now whether to clear it.
+                if resolved.is_some_and(|vote| self.is_overdue(node, &vote, now)) {
+                    self.next_check_at = now;
                 }
             }
-            EventKind::Life(ProcessState::Paused) => {
-                self.stopped.insert(who);
-            }
-            EventKind::Life(ProcessState::Down) => {
-                self.stopped.insert(who);
-                for key in self.in_doubt_transactions(who) {
-                    self.in_doubt.remove(&key);
-                }
-            }
-            EventKind::Life(ProcessState::Up) => {
-                self.stopped.remove(&who);
-                for key in self.in_doubt_transactions(who) {
-                    if let Some(doubt) = self.in_doubt.get_mut(&key) {
-                        doubt.since = record.at;
-                    }
-                }
+            EventKind::Life(process_state) => {
+                self.track_process_state(node, process_state, now);
+                self.next_check_at = now;
             }
             _ => {}
         }
     }
 
-    /// Returns the oldest overdue transaction of each node.
-    fn overdue(&self, now: Instant) -> SmallMap<Address, (CallId, InDoubtVote)> {
+    fn track_process_state(&mut self, node: Address, process_state: ProcessState, now: Instant) {
+        match process_state {
+            ProcessState::Paused => {
+                self.stopped.insert(node);
+            }
+            ProcessState::Down => {
+                self.stopped.insert(node);
+                self.forget_votes(node);
+            }
+            ProcessState::Up => {
+                self.stopped.remove(&node);
+                // Restart the node's waits, because it could not learn an outcome while paused.
+                for ((voter, _), vote) in &mut self.in_doubt {
+                    if *voter == node {
+                        vote.since = now;
+                    }
+                }
+            }
+        }
+    }
+
+    fn forget_votes(&mut self, node: Address) {
+        let keys: Vec<_> =
+            self.in_doubt.keys().filter(|(voter, _)| *voter == node).copied().collect();
+        for key in keys {
+            self.in_doubt.remove(&key);
+        }
+    }
+
+    /// Clears the findings of nodes that are no longer overdue, and raises one for each node that
+    /// has become overdue.
+    fn report_overdue(&mut self, record: &Record, out: &mut Vec<Signal>) {
+        let overdue = self.overdue(record.at);
+        for node in self.reported.clone() {
+            if !overdue.contains_key(&node) {
+                self.reported.remove(&node);
+                out.push(self.kind.cleared(record, Subject::Node(node)));
+            }
+        }
+        for (&node, vote) in &overdue {
+            if self.reported.insert(node) {
+                self.was_ever_overdue = true;
+                let text = describe_wait(node, vote, record.at);
+                out.push(self.kind.raised(record, Subject::Node(node), &[vote.event], text));
+            }
+        }
+    }
+
+    /// Sets `next_check_at` to the next time at which a wait may become overdue.
+    fn schedule_next_check(&mut self, now: Instant) {
+        let next_deadline = self
+            .in_doubt
+            .iter()
+            .filter_map(|((node, _), vote)| self.wait_start(*node, vote))
+            .map(|start| start + self.time_limit)
+            .filter(|deadline| *deadline > now)
+            .min();
+        self.next_check_at = next_deadline.unwrap_or(now + self.time_limit);
+    }
+
+    /// Returns the oldest overdue vote of each node.
+    fn overdue(&self, now: Instant) -> SmallMap<Address, InDoubtVote> {
         let mut overdue = SmallMap::new();
-        for ((who, transaction), doubt) in &self.in_doubt {
-            if self.is_overdue(*who, doubt, now) {
-                let first = overdue.entry(*who).or_insert((*transaction, *doubt));
-                if doubt.since < first.1.since {
-                    *first = (*transaction, *doubt);
+        for (&(node, _), vote) in &self.in_doubt {
+            if self.is_overdue(node, vote, now) {
+                let oldest = overdue.entry(node).or_insert(*vote);
+                if vote.since < oldest.since {
+                    *oldest = *vote;
                 }
             }
         }
         overdue
     }
 
-    /// Sets `next_check_at` to the next time at which a wait may become overdue.
-    fn schedule_next_check(&mut self, now: Instant) {
-        let counted =
-            self.in_doubt.iter().filter_map(|((who, _), doubt)| self.wait_start(*who, doubt));
-        let due = counted.map(|since| since + self.within);
-        let next = due.filter(|due| *due > now).min();
-        self.next_check_at = next.unwrap_or(now + self.within);
+    fn is_overdue(&self, node: Address, vote: &InDoubtVote, now: Instant) -> bool {
+        self.wait_start(node, vote).is_some_and(|start| now.since(start) >= self.time_limit)
+    }
+
+    /// Returns the time from which to measure how long `node` has waited for a transaction's
+    /// outcome, or `None` if the wait does not count now.
+    ///
+    /// The termination oracle (AC5) counts the wait only while no fault is active and all nodes are
+    /// up. The other oracles count it while `node` is running.
+    fn wait_start(&self, node: Address, vote: &InDoubtVote) -> Option<Instant> {
+        let checks_termination = std::ptr::eq(self.kind, &raw const AC5);
+        if checks_termination {
+            self.stable_since.map(|stable_since| stable_since.max(vote.since))
+        } else if self.stopped.contains(&node) {
+            None
+        } else {
+            Some(vote.since)
+        }
     }
 }
 
-fn describe(who: Address, transaction: CallId, waited: Span) -> String {
-    let (t, span) = (format_transaction(transaction), format_rounded(waited));
-    format!("{who} voted YES on {t} and is still in doubt after {span}")
-}
-
-impl Oracle for InDoubtOracle {
-    fn kind(&self) -> &'static Kind {
-        self.kind
-    }
-
-    fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        let now = record.at;
-        if std::mem::replace(&mut self.stable_since, truth.stable_since()) != self.stable_since {
-            self.next_check_at = now;
-        }
-        self.update_state(record);
-        if now < self.next_check_at {
-            return;
-        }
-        let overdue = self.overdue(now);
-        for who in self.reported.clone() {
-            if !overdue.contains_key(&who) {
-                self.reported.remove(&who);
-                out.push(self.kind.cleared(record, Subject::Node(who)));
-            }
-        }
-        for (who, (transaction, doubt)) in &overdue {
-            if self.reported.insert(*who) {
-                self.was_ever_overdue = true;
-                let text = describe(*who, *transaction, now.since(doubt.since));
-                let evidence = [doubt.voted];
-                out.push(self.kind.raised(record, Subject::Node(*who), &evidence, text));
-            }
-        }
-        self.schedule_next_check(now);
-    }
-
-    fn fork(&self) -> Box<dyn Oracle> {
-        Box::new(self.clone())
-    }
-
-    fn unended(&self, now: Instant) -> Option<Finding> {
-        let overdue = self.overdue(now).into_iter().next();
-        let (who, (transaction, doubt)) = overdue.filter(|_| self.kind.grade == Severity::Stall)?;
-        let text = describe(who, transaction, now.since(doubt.since));
-        Some(self.kind.finding(now, doubt.voted, Subject::Node(who), &[doubt.voted], text))
-    }
-
-    /// Returns whether any participant has ever waited too long for an outcome. A wait that has
-    /// ended still counts, because the participant's locks blocked other transactions meanwhile.
-    fn stalled(&self, now: Instant) -> bool {
-        self.was_ever_overdue || !self.overdue(now).is_empty()
-    }
+fn describe_wait(node: Address, vote: &InDoubtVote, now: Instant) -> String {
+    let transaction = format_transaction(vote.transaction);
+    let waited = format_rounded(now.since(vote.since));
+    format!("{node} voted YES on {transaction} and is still in doubt after {waited}")
 }
 
 #[cfg(test)]

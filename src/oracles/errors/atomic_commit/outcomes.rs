@@ -1,9 +1,13 @@
-//! AC1: all nodes that decide reach the same decision. AC2: no node reverses its decision.
+//! Two properties of atomic commitment that restrict the outcome of a transaction.
+//!
+//! - AC1: all nodes that decide reach the same decision.
+//! - AC2: no node reverses its decision.
 
 use std::collections::BTreeSet;
 
 use super::{format_transaction, outcome_verb, subject};
 use crate::oracles::display_names::{Headline, Property};
+use crate::oracles::finding_facts::Request;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subscriptions};
 use crate::sim::collections::SnapshotMap;
 use crate::sim::{Address, CallId, EventId, EventKind, ProtocolEvent, Record};
@@ -14,12 +18,12 @@ pub static AC1: Kind = Kind {
     property: "AC1 agreement",
     grade: Severity::Breach,
     says: "All nodes that decide a transaction reach the same decision (AC1, Bernstein, \
-           Hadzilacos and \
-           Goodman 1987).",
+           Hadzilacos and Goodman 1987).",
     hears: Subscriptions::TRANSACTIONS,
     make: |_, _| Box::new(Agreement::default()),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static AC1_PROPERTY: Property = Property {
     kind: &AC1,
     guarantee: "atomicity (AC1)",
@@ -48,15 +52,29 @@ pub(crate) static AC2_PROPERTY: Property = Property {
     headline: Headline::safety(210, "REVERSED", "A decision must never change."),
 };
 
-/// A reported decision: whether it is a commit, the deciding node, and the event.
-type ReportedDecision = (bool, Address, EventId);
+/// A node's decision to commit or abort a transaction.
+#[derive(Clone, Copy, Debug)]
+struct Decision {
+    node: Address,
+    is_commit: bool,
+    event: EventId,
+}
+
+/// Returns the transaction and the decision, if `record` reports one.
+fn reported_decision(record: &Record) -> Option<(CallId, Decision)> {
+    let EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, commit }) = record.what
+    else {
+        return None;
+    };
+    Some((transaction, Decision { node: record.who?, is_commit: commit, event: record.id }))
+}
 
 /// The AC1 oracle. It tracks the first decision on each transaction, and the transactions for which
 /// a violation has already been reported.
 #[derive(Clone, Debug, Default)]
 struct Agreement {
-    first_decisions: SnapshotMap<CallId, ReportedDecision>,
-    reported_requests: BTreeSet<(Address, u32)>,
+    first_decisions: SnapshotMap<CallId, Decision>,
+    reported_requests: BTreeSet<Request>,
 }
 
 impl Oracle for Agreement {
@@ -65,21 +83,21 @@ impl Oracle for Agreement {
     }
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
-        let (EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, commit }), Some(who)) =
-            (&record.what, record.who)
-        else {
-            return;
-        };
-        let mine = (*commit, who, record.id);
-        let (first, by, event) = *self.first_decisions.get_or_insert_with(*transaction, || mine);
+        let Some((transaction, decision)) = reported_decision(record) else { return };
+        let first = *self.first_decisions.get_or_insert_with(transaction, || decision);
         // Only conflicting decisions by different nodes violate AC1 (agreement). A node that
         // contradicts itself violates AC2 (no reversal) instead.
-        let differs = first != *commit && by != who;
-        if differs && self.reported_requests.insert((transaction.client, transaction.serial)) {
-            let (t, old, new) =
-                (format_transaction(*transaction), outcome_verb(first), outcome_verb(*commit));
-            let text = format!("{by} {old} {t}, but {who} {new} it");
-            out.push(AC1.raised(record, subject(*transaction), &[event, record.id], text));
+        if first.is_commit == decision.is_commit || first.node == decision.node {
+            return;
+        }
+
+        if self.reported_requests.insert((transaction.client, transaction.serial)) {
+            let name = format_transaction(transaction);
+            let first_verb = outcome_verb(first.is_commit);
+            let verb = outcome_verb(decision.is_commit);
+            let text =
+                format!("{} {first_verb} {name}, but {} {verb} it", first.node, decision.node);
+            out.push(AC1.raised(record, subject(transaction), &[first.event, record.id], text));
         }
     }
 
@@ -88,11 +106,11 @@ impl Oracle for Agreement {
     }
 }
 
-/// Tracks each node's first decision on each transaction.
+/// The AC2 oracle. It tracks each node's first decision on each transaction.
 #[derive(Clone, Debug, Default)]
 struct NoReversal {
-    decided: SnapshotMap<(Address, CallId), (bool, EventId)>,
-    reported_requests: BTreeSet<(Address, u32)>,
+    first_decisions: SnapshotMap<(Address, CallId), Decision>,
+    reported_requests: BTreeSet<Request>,
 }
 
 impl Oracle for NoReversal {
@@ -101,20 +119,19 @@ impl Oracle for NoReversal {
     }
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
-        let (EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, commit }), Some(who)) =
-            (&record.what, record.who)
-        else {
+        let Some((transaction, decision)) = reported_decision(record) else { return };
+        let node = decision.node;
+        let first = *self.first_decisions.get_or_insert_with((node, transaction), || decision);
+        if first.is_commit == decision.is_commit {
             return;
-        };
-        let (first, event) =
-            *self.decided.get_or_insert_with((who, *transaction), || (*commit, record.id));
-        if first != *commit
-            && self.reported_requests.insert((transaction.client, transaction.serial))
-        {
-            let (t, old, new) =
-                (format_transaction(*transaction), outcome_verb(first), outcome_verb(*commit));
-            let text = format!("{who} {old} {t} and then {new} it");
-            out.push(AC2.raised(record, subject(*transaction), &[event, record.id], text));
+        }
+
+        if self.reported_requests.insert((transaction.client, transaction.serial)) {
+            let name = format_transaction(transaction);
+            let first_verb = outcome_verb(first.is_commit);
+            let verb = outcome_verb(decision.is_commit);
+            let text = format!("{node} {first_verb} {name} and then {verb} it");
+            out.push(AC2.raised(record, subject(transaction), &[first.event, record.id], text));
         }
     }
 

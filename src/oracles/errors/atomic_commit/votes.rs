@@ -1,5 +1,11 @@
-//! AC3: a commit requires YES votes from all participants. AC4: if all vote YES and nothing fails,
-//! the transaction commits.
+//! Two properties of atomic commitment that relate the outcome of a transaction to its votes.
+//!
+//! - AC3: a commit requires YES votes from all participants.
+//! - AC4: if all vote YES and nothing fails, the transaction commits.
+//!
+//! AC3 and AC4 are the names in Bernstein, Hadzilacos and Goodman 1987. One type, `Votes`, checks
+//! either. A suspicion counts as a failure for AC4, because a coordinator cannot tell a slow
+//! participant from a crashed one and may abort.
 
 use std::collections::BTreeSet;
 
@@ -9,6 +15,7 @@ use smallvec::SmallVec;
 use super::{format_transaction, subject};
 use crate::english;
 use crate::oracles::display_names::{Headline, Property};
+use crate::oracles::finding_facts::Request;
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subscriptions};
 use crate::sim::collections::{SmallMap, SnapshotMap};
@@ -27,6 +34,7 @@ pub static AC3: Kind = Kind {
     make: |_, nodes| Box::new(Votes::for_kind(&AC3, nodes)),
 };
 
+/// Display names. The headline is the UI's status text; its number is a priority, lowest first.
 pub(crate) static AC3_PROPERTY: Property = Property {
     kind: &AC3,
     guarantee: "unanimity (AC3)",
@@ -42,8 +50,7 @@ pub static AC4: Kind = Kind {
     property: "AC4 no needless abort",
     grade: Severity::Breach,
     says: "If all participants vote YES, nothing fails and no node is suspected, the coordinator \
-           commits \
-           (AC4, Bernstein, Hadzilacos and Goodman 1987).",
+           commits (AC4, Bernstein, Hadzilacos and Goodman 1987).",
     hears: Subscriptions::TRANSACTIONS
         .and(Subscriptions::SUSPICIONS)
         .and(Subscriptions::LIVES)
@@ -60,132 +67,51 @@ pub(crate) static AC4_PROPERTY: Property = Property {
     headline: Headline::safety(230, "BAD ABORT", "All voted YES and nothing had failed."),
 };
 
+/// The start of a transaction.
+#[derive(Clone, Copy, Debug)]
+struct Start {
+    coordinator: Address,
+    at: Instant,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct NoVote {
+    voter: Address,
+    event: EventId,
+}
+
 /// The observed state of a transaction.
 #[derive(Clone, Debug, Default)]
 struct TransactionState {
-    /// The transaction's coordinator and start time.
-    began: Option<(Address, Instant)>,
+    start: Option<Start>,
     /// Number of participants, if the coordinator reported it.
     participants: Option<u16>,
-    yes: SmallVec<[Address; 4]>,
-    no: Option<(Address, EventId)>,
+    /// The nodes that voted YES, sorted.
+    yes_voters: SmallVec<[Address; 4]>,
+    first_no_vote: Option<NoVote>,
 }
 
 /// Tracks the votes on each transaction.
 #[derive(Clone, Debug)]
 struct Votes {
+    /// The property that this instance checks: `AC3` or `AC4`.
     kind: &'static Kind,
     nodes: u16,
     transactions: SnapshotMap<CallId, TransactionState>,
-    /// The nodes whose YES is not required, because it may be sent without being observed. They
-    /// have been Byzantine, or have replied before fsync, and a vote is reported only once durable.
-    unobserved: BTreeSet<Address>,
-    /// Remembered here, because a node's role is unknown after a crash if it has been Byzantine.
+    /// The nodes that may have sent a YES that this oracle never saw, so that AC3 does not require
+    /// one. Reports from Byzantine nodes are dropped. A node that replies before fsync can send a
+    /// vote and crash before reporting it, because votes are reported only once durable.
+    unobserved_voters: BTreeSet<Address>,
+    /// The last node to report the coordinator's role. It is tracked here because `GroundTruth`
+    /// loses the role of a Byzantine node that crashes.
     coordinator: Option<Address>,
-    /// The last time at which each node suspected another.
+    /// For each node, the last time at which it began or ceased to suspect another.
     last_suspicion_at: SmallMap<Address, Instant>,
     /// The current suspicions, as (observer, suspect) pairs.
-    suspects: OrdSet<(Address, Address)>,
+    suspicions: OrdSet<(Address, Address)>,
     /// When a participant last suspected the coordinator, and started the termination protocol.
     last_takeover_at: Option<Instant>,
-    reported_requests: BTreeSet<(Address, u32)>,
-}
-
-impl Votes {
-    fn for_kind(kind: &'static Kind, nodes: u16) -> Votes {
-        Votes {
-            kind,
-            nodes,
-            transactions: SnapshotMap::default(),
-            unobserved: BTreeSet::new(),
-            coordinator: None,
-            last_suspicion_at: SmallMap::new(),
-            suspects: OrdSet::new(),
-            last_takeover_at: None,
-            reported_requests: BTreeSet::new(),
-        }
-    }
-
-    fn participants(&self, state: &TransactionState) -> usize {
-        usize::from(state.participants.unwrap_or(self.nodes.saturating_sub(1)))
-    }
-
-    fn missing_vote_count(&self, state: &TransactionState) -> usize {
-        let votes = |who: &Address| Some(*who) != self.coordinator;
-        let excused = self.unobserved.iter().filter(|who| votes(who) && !state.yes.contains(who));
-        self.participants(state).saturating_sub(state.yes.len() + excused.count())
-    }
-
-    /// If a transaction was committed without a YES vote from every participant (AC3), returns a
-    /// description of the violation and its evidence records.
-    fn check_unanimous_commit(
-        &self,
-        who: Address,
-        transaction: CallId,
-    ) -> Option<(String, Vec<EventId>)> {
-        let unknown = TransactionState::default();
-        let state = self.transactions.get(transaction).unwrap_or(&unknown);
-        if let Some((against, event)) = state.no {
-            let t = format_transaction(transaction);
-            return Some((
-                format!("{who} committed {t}, on which {against} voted NO"),
-                vec![event],
-            ));
-        }
-        match self.missing_vote_count(state) {
-            0 => None,
-            missing => {
-                let t = format_transaction(transaction);
-                let missing = english::count(missing, "participant");
-                Some((format!("{who} committed {t}, on which {missing} had not voted"), vec![]))
-            }
-        }
-    }
-
-    /// If the coordinator aborted a transaction although all participants voted YES and nothing
-    /// failed (AC4), returns a description of the violation.
-    fn check_needless_abort(
-        &self,
-        who: Address,
-        transaction: CallId,
-        truth: &GroundTruth,
-    ) -> Option<String> {
-        let state = self.transactions.get(transaction)?;
-        let (coordinator, began) = state.began?;
-        let is_stable = truth.stable_since().is_some_and(|since| since <= began);
-        let last_suspicion = self.last_suspicion_at.get(&who).copied().max(self.last_takeover_at);
-        let lately = last_suspicion.is_some_and(|at| at >= began);
-        let suspected = lately || self.suspects.iter().any(|(by, _)| *by == who);
-        // A node that has been Byzantine may have voted NO unobserved.
-        let all = state.no.is_none() && self.participants(state) <= state.yes.len();
-        (coordinator == who && is_stable && !suspected && all).then(|| {
-            let t = format_transaction(transaction);
-            format!("{who} aborted {t}, although all participants voted YES and nothing had failed")
-        })
-    }
-
-    fn check_outcome(
-        &mut self,
-        record: &Record,
-        (transaction, commit): (CallId, bool),
-        truth: &GroundTruth,
-        out: &mut Vec<Signal>,
-    ) {
-        let Some(who) = record.who else { return };
-        let is_ac3 = self.kind.property == AC3.property;
-        let wrong = match (is_ac3, commit) {
-            (true, true) => self.check_unanimous_commit(who, transaction),
-            (false, false) => {
-                self.check_needless_abort(who, transaction, truth).map(|text| (text, vec![]))
-            }
-            _ => None,
-        };
-        let Some((text, mut evidence)) = wrong else { return };
-        if self.reported_requests.insert((transaction.client, transaction.serial)) {
-            evidence.push(record.id);
-            out.push(self.kind.raised(record, subject(transaction), &evidence, text));
-        }
-    }
+    reported_requests: BTreeSet<Request>,
 }
 
 impl Oracle for Votes {
@@ -194,52 +120,188 @@ impl Oracle for Votes {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        self.unobserved.extend(newly_byzantine(record));
-        if let EventKind::Pulled { lever, .. } = &record.what
-            && let FaultPrimitive::Early { node } = &**lever
-        {
-            self.unobserved.extend(node.members());
-        }
-        if record.what == EventKind::Booted {
-            // A restart ends the node's suspicions.
-            let of_others = self.suspects.iter().filter(|(by, _)| Some(*by) != record.who);
-            self.suspects = of_others.copied().collect();
-        }
-        let (EventKind::Noted(note), Some(who)) = (&record.what, record.who) else { return };
-        match *note {
-            ProtocolEvent::Role { role: Role::Coordinator, .. } => self.coordinator = Some(who),
-            ProtocolEvent::TransactionBegan { transaction, participants } => {
-                let state =
-                    self.transactions.get_or_insert_with(transaction, TransactionState::default);
-                state.began.get_or_insert((who, record.at));
-                state.participants = Some(participants);
-            }
-            ProtocolEvent::TransactionVoted { transaction, yes } => {
-                let state =
-                    self.transactions.get_or_insert_with(transaction, TransactionState::default);
-                if !yes {
-                    state.no.get_or_insert((who, record.id));
-                } else if let Err(place) = state.yes.binary_search(&who) {
-                    state.yes.insert(place, who);
+        match (&record.what, record.who) {
+            // A fault takes effect. `Early` makes its nodes reply before fsync.
+            (EventKind::Pulled { lever: primitive, .. }, _) => {
+                self.unobserved_voters.extend(newly_byzantine(record));
+                if let FaultPrimitive::Early { node } = &**primitive {
+                    self.unobserved_voters.extend(node.members());
                 }
             }
-            ProtocolEvent::TransactionEnded { transaction, commit } => {
-                self.check_outcome(record, (transaction, commit), truth, out);
+            (EventKind::Booted, Some(node)) => {
+                // A restart ends the node's suspicions.
+                let by_others = self.suspicions.iter().filter(|(observer, _)| *observer != node);
+                self.suspicions = by_others.copied().collect();
             }
-            ProtocolEvent::Suspects(about) => {
-                self.last_suspicion_at.insert(who, record.at);
-                self.suspects.insert((who, about));
+            (
+                &EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, commit }),
+                Some(node),
+            ) => {
+                // Only a commit can violate AC3, and only an abort can violate AC4.
+                let checks_unanimity = self.kind.property == AC3.property;
+                if commit && checks_unanimity {
+                    self.check_commit(record, node, transaction, out);
+                } else if !commit && !checks_unanimity {
+                    self.check_abort(record, truth, node, transaction, out);
+                }
             }
-            ProtocolEvent::Other("takes over", _) => self.last_takeover_at = Some(record.at),
-            ProtocolEvent::Trusts(about) if self.suspects.remove(&(who, about)).is_some() => {
-                self.last_suspicion_at.insert(who, record.at);
-            }
+            (EventKind::Noted(event), Some(node)) => self.track_protocol_event(record, node, event),
             _ => {}
         }
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
         Box::new(self.clone())
+    }
+}
+
+impl Votes {
+    fn for_kind(kind: &'static Kind, nodes: u16) -> Votes {
+        Votes {
+            kind,
+            nodes,
+            transactions: SnapshotMap::default(),
+            unobserved_voters: BTreeSet::new(),
+            coordinator: None,
+            last_suspicion_at: SmallMap::new(),
+            suspicions: OrdSet::new(),
+            last_takeover_at: None,
+            reported_requests: BTreeSet::new(),
+        }
+    }
+
+    /// Tracks the coordinator, the start of each transaction, votes and suspicions.
+    fn track_protocol_event(&mut self, record: &Record, node: Address, event: &ProtocolEvent) {
+        match *event {
+            ProtocolEvent::Role { role: Role::Coordinator, .. } => self.coordinator = Some(node),
+            ProtocolEvent::TransactionBegan { transaction, participants } => {
+                let state = self.state_mut(transaction);
+                state.start.get_or_insert(Start { coordinator: node, at: record.at });
+                state.participants = Some(participants);
+            }
+            ProtocolEvent::TransactionVoted { transaction, yes: true } => {
+                let yes_voters = &mut self.state_mut(transaction).yes_voters;
+                if let Err(position) = yes_voters.binary_search(&node) {
+                    yes_voters.insert(position, node);
+                }
+            }
+            ProtocolEvent::TransactionVoted { transaction, yes: false } => {
+                let vote = NoVote { voter: node, event: record.id };
+                self.state_mut(transaction).first_no_vote.get_or_insert(vote);
+            }
+            ProtocolEvent::Suspects(suspect) => {
+                self.last_suspicion_at.insert(node, record.at);
+                self.suspicions.insert((node, suspect));
+            }
+            ProtocolEvent::Trusts(suspect) => {
+                // The suspicion lasted until now, so it overlaps the transactions in progress.
+                let was_suspected = self.suspicions.remove(&(node, suspect)).is_some();
+                if was_suspected {
+                    self.last_suspicion_at.insert(node, record.at);
+                }
+            }
+            ProtocolEvent::Other("takes over", _) => self.last_takeover_at = Some(record.at),
+            _ => {}
+        }
+    }
+
+    fn state_mut(&mut self, transaction: CallId) -> &mut TransactionState {
+        self.transactions.get_or_insert_with(transaction, TransactionState::default)
+    }
+
+    /// Checks AC3: raises a finding if `node` committed without a YES vote from every participant.
+    fn check_commit(
+        &mut self,
+        record: &Record,
+        node: Address,
+        transaction: CallId,
+        out: &mut Vec<Signal>,
+    ) {
+        let unknown = TransactionState::default();
+        let state = self.transactions.get(transaction).unwrap_or(&unknown);
+
+        if let Some(NoVote { voter, event }) = state.first_no_vote {
+            let name = format_transaction(transaction);
+            let text = format!("{node} committed {name}, on which {voter} voted NO");
+            self.report_once(record, transaction, &[event, record.id], text, out);
+            return;
+        }
+
+        let missing_votes = self.missing_vote_count(state);
+        if missing_votes > 0 {
+            let name = format_transaction(transaction);
+            let participants = english::count(missing_votes, "participant");
+            let text = format!("{node} committed {name}, on which {participants} had not voted");
+            self.report_once(record, transaction, &[record.id], text, out);
+        }
+    }
+
+    /// Counts the participants that have not voted YES, except those whose vote may be unobserved.
+    fn missing_vote_count(&self, state: &TransactionState) -> usize {
+        let exempt = self
+            .unobserved_voters
+            .iter()
+            .filter(|&&node| Some(node) != self.coordinator && !state.yes_voters.contains(&node))
+            .count();
+        self.participant_count(state).saturating_sub(state.yes_voters.len() + exempt)
+    }
+
+    /// Returns the number of participants. If it was not reported, assumes that every node but the
+    /// coordinator takes part.
+    fn participant_count(&self, state: &TransactionState) -> usize {
+        usize::from(state.participants.unwrap_or(self.nodes.saturating_sub(1)))
+    }
+
+    /// Checks AC4: raises a finding if `node` is the coordinator, and aborted although all
+    /// participants voted YES and nothing failed.
+    fn check_abort(
+        &mut self,
+        record: &Record,
+        truth: &GroundTruth,
+        node: Address,
+        transaction: CallId,
+        out: &mut Vec<Signal>,
+    ) {
+        let Some(state) = self.transactions.get(transaction) else { return };
+        let Some(start) = state.start else { return };
+        if start.coordinator != node {
+            return;
+        }
+
+        // Unobserved votes do not count as YES here: a node that has been Byzantine may have voted
+        // NO.
+        let is_unanimous = state.first_no_vote.is_none()
+            && state.yes_voters.len() >= self.participant_count(state);
+        let was_fault_free = truth.stable_since().is_some_and(|since| since <= start.at);
+        if is_unanimous && was_fault_free && !self.had_suspicion_since(node, start.at) {
+            let name = format_transaction(transaction);
+            let text = format!(
+                "{node} aborted {name}, although all participants voted YES and nothing had failed"
+            );
+            self.report_once(record, transaction, &[record.id], text, out);
+        }
+    }
+
+    /// Returns whether the coordinator has suspected a node at any time since `start`, or a
+    /// participant has taken over from it.
+    fn had_suspicion_since(&self, coordinator: Address, start: Instant) -> bool {
+        self.last_suspicion_at.get(&coordinator).is_some_and(|at| *at >= start)
+            || self.last_takeover_at.is_some_and(|at| at >= start)
+            || self.suspicions.iter().any(|(observer, _)| *observer == coordinator)
+    }
+
+    /// Raises a finding, unless one has been raised for the same client request.
+    fn report_once(
+        &mut self,
+        record: &Record,
+        transaction: CallId,
+        evidence: &[EventId],
+        text: String,
+        out: &mut Vec<Signal>,
+    ) {
+        if self.reported_requests.insert((transaction.client, transaction.serial)) {
+            out.push(self.kind.raised(record, subject(transaction), evidence, text));
+        }
     }
 }
 
