@@ -1,4 +1,9 @@
 //! Data types for the fault → error → failure chain of one finding.
+//!
+//! A *finding* is a problem that an *oracle* (a property checker) has reported. Its chain names the
+//! injected *faults*, the *errors* that they caused inside the system, and the *failures* that
+//! clients saw: a crash, a lost quorum and failed requests, for example. The run's trace suggests
+//! the faults, and *reruns* of the simulation without them confirm which are causes.
 
 use crate::oracles::Finding;
 use crate::sim::{EventId, FaultId};
@@ -59,4 +64,11 @@ pub struct Chain {
     /// Up to six notable trace records on the causal path from the finding back to the first fault,
     /// newest first.
     pub path: Vec<EventId>,
+}
+
+impl Chain {
+    /// Returns whether `fault` is one of the root causes.
+    pub(super) fn blames(&self, fault: FaultId) -> bool {
+        self.faults.iter().any(|cause| cause.fault == fault)
+    }
 }

@@ -1,11 +1,15 @@
 //! Explains why a request is still pending. This uses the trace alone, because there is no failure
 //! yet for a rerun to test.
+//!
+//! The request is treated as if it had already failed. A made-up finding stands for it, a backward
+//! search of the trace (a `Slice`) proposes the faults, and the abnormal conditions during its
+//! wait, such as a lost quorum, become the errors of the chain.
 
 use super::analysis::collect_evidence::Measurements;
 use super::chain::{Chain, Confirmed, Named};
 use super::conditions::Focus;
 use super::conditions::condition_kind::ExplainedFailures;
-use super::conditions::exposure::Harmed;
+use super::conditions::exposure::HarmedRequest;
 use super::conditions::select_relevant::{self, Failure};
 use super::render::brief::{Brief, BriefWriter};
 use super::render::conditions::Narrator;
@@ -13,11 +17,12 @@ use super::trace::backward_slice::{Slice, Strength};
 use super::trace::index::Index;
 use crate::lab::Session;
 use crate::lab::text::values::ValueNames;
+use crate::oracles::client_harm::Period;
 use crate::oracles::failures::latency_slo;
 use crate::oracles::finding::format_with_slo;
+use crate::oracles::finding_facts::Request;
 use crate::oracles::{Finding, Severity, Subject};
 use crate::sim::client::CALL;
-use crate::sim::collections::Sort;
 use crate::sim::{Address, EventId, EventKind, Span};
 
 /// Explains the oldest pending request. Returns `None` if there is none, or if its records were
@@ -26,48 +31,105 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     explain(session).map(|(chain, _)| chain)
 }
 
-fn last_contacted(session: &Session, client: Address, serial: u32) -> Option<Address> {
-    let mut own = session.newest_records().filter(|record| record.who == Some(client));
-    own.find_map(|record| match record.what {
-        EventKind::Sent { to, detail } if detail.kind == &CALL => {
-            (detail.values[0] == u64::from(serial)).then_some(to)
-        }
-        _ => None,
+/// Like `waiting`, but also returns the short explanation.
+pub(crate) fn explain(session: &Session) -> Option<(Chain, Brief)> {
+    let now = session.clock();
+    let pending = session.panel().truth().history().open();
+    let oldest = pending.max_by_key(|request| now.since(request.called_at))?;
+    let waited = now.since(oldest.called_at);
+    let finding = pending_finding(session, oldest.call, oldest.called, waited)?;
+
+    // Search for causes starting at the last node that the client contacted, since whatever blocks
+    // that node also blocks the request.
+    let node = last_contacted(session, oldest.call)?;
+    let index = Index::read(session, session.next_record(), &session.scenario().network);
+    let finding_at_node = Finding { subject: Subject::Node(node), ..finding.clone() };
+    let slice = Slice::cut(session, &index, &finding_at_node);
+
+    let request = HarmedRequest {
+        request: oldest.call,
+        period: Period { start: oldest.called_at, end: now },
+        nodes: [node].into(),
+        is_served_at_once: false,
+        is_local_read: false,
+    };
+    // The wait is a failure only once it exceeds the latency SLO (`on_time`).
+    let is_overdue = waited > session.scenario().bounds.on_time;
+    let chain = Chain {
+        faults: likely_causes(&slice),
+        errors: Vec::new(),
+        failures: if is_overdue { vec![finding.clone()] } else { Vec::new() },
+        containment: Vec::new(),
+        path: Vec::new(),
+        finding,
+    };
+    add_errors_and_summarise(session, chain, &slice, request)
+}
+
+/// Makes a finding for a request that has been pending for `waited`, since the record `start`.
+fn pending_finding(
+    session: &Session,
+    (client, serial): Request,
+    start: EventId,
+    waited: Span,
+) -> Option<Finding> {
+    let duration = format_with_slo(waited, session.scenario().bounds.on_time);
+    Some(Finding {
+        property: latency_slo::KIND.property,
+        grade: Severity::Failure,
+        subject: Subject::Call(client, serial),
+        at: session.clock(),
+        // No record reports the wait, so use the newest one.
+        event: EventId(session.next_record().0.checked_sub(1)?),
+        evidence: vec![start],
+        text: format!("request {client}#{serial} has been pending for {duration}"),
     })
 }
 
-/// Like `waiting`, with the short explanation.
-pub(crate) fn explain(session: &Session) -> Option<(Chain, Brief)> {
-    let now = session.clock();
-    let open = session.panel().truth().history().open();
-    let call = open.max_by_key(|call| now.since(call.called_at))?;
-    let (client, serial) = call.call;
-    let (waited, slo) = (now.since(call.called_at), session.scenario().bounds.on_time);
-    let text =
-        format!("request {client}#{serial} has been pending for {}", format_with_slo(waited, slo));
-    let event = EventId(session.next_record().0.checked_sub(1)?);
-    let asked = |subject| Finding {
-        property: latency_slo::KIND.property,
-        grade: Severity::Failure,
-        subject,
-        at: now,
-        event,
-        evidence: vec![call.called],
-        text: text.clone(),
-    };
-    let finding = asked(Subject::Call(client, serial));
-    let index = Index::read(session, session.next_record(), &session.scenario().network);
-    // Search for causes starting at the last node that the client contacted, since whatever blocks
-    // that node also blocks the request.
-    let node = last_contacted(session, client, serial)?;
-    let slice = Slice::cut(session, &index, &asked(Subject::Node(node)));
-    let likely = slice.proposals.iter().filter(|it| it.strength == Strength::Strong);
-    let (focus, period) = (Focus::of(&session.evidence(&finding)), (call.called_at, now));
+/// Returns the node to which a request was last sent.
+fn last_contacted(session: &Session, (client, serial): Request) -> Option<Address> {
+    for record in session.newest_records().filter(|record| record.who == Some(client)) {
+        // A `CALL` message carries a client's request, and its first value is the serial number.
+        if let EventKind::Sent { to, detail } = record.what
+            && detail.kind == &CALL
+            && detail.values[0] == u64::from(serial)
+        {
+            return Some(to);
+        }
+    }
+    None
+}
+
+/// Lists the faults that have a direct causal path to the finding of `slice`.
+fn likely_causes(slice: &Slice) -> Vec<Named> {
+    slice
+        .proposals
+        .iter()
+        .filter(|proposal| proposal.strength == Strength::Strong)
+        .map(|proposal| Named {
+            fault: proposal.fault,
+            via: proposal.via,
+            confirmed: Confirmed::Proposed,
+        })
+        .collect()
+}
+
+/// Completes `chain` with the abnormal conditions that hold up `request`, and writes its short
+/// explanation.
+fn add_errors_and_summarise(
+    session: &Session,
+    mut chain: Chain,
+    slice: &Slice,
+    request: HarmedRequest,
+) -> Option<(Chain, Brief)> {
+    let focus = Focus::of(&session.evidence(&chain.finding));
     let detector = Measurements::of_session(session, focus.clone()).detector?;
+    // Describe the wait as a single liveness failure. Its causes are not known, and no logged
+    // condition is the wait itself.
     let failure = Failure {
         class: ExplainedFailures::Liveness,
-        lead_up: period,
-        period,
+        lead_up: request.period,
+        period: request.period,
         harmed: &[],
         is_partial: false,
         outcomes: &[],
@@ -80,29 +142,17 @@ pub(crate) fn explain(session: &Session) -> Option<(Chain, Brief)> {
     };
     let values = ValueNames::of_run(session).with_writes_of(&detector.values);
     let narrator = Narrator::new(session.scenario(), session.custom_protocol().is_some(), values);
-    let steps = select_relevant::explanation_steps(&detector.log, None, &failure, &|node| {
-        narrator.service(node)
-    });
-    let name = |fault, via| Named { fault, via, confirmed: Confirmed::Proposed };
-    let mut errors: Vec<Finding> = steps.iter().map(|it| narrator.to_finding(it, None)).collect();
-    let harmed = vec![Harmed {
-        request: call.call,
-        period,
-        nodes: [node].into(),
-        is_served_at_once: false,
-        is_local_read: false,
-    }];
-    let mut writer = BriefWriter::new(session, Some(&detector), harmed);
-    steps.iter().zip(&errors).for_each(|(step, error)| writer.add(step, error));
-    errors.order_by_key(|error| error.at);
-    let chain = Chain {
-        faults: likely.map(|proposal| name(proposal.fault, proposal.via)).collect(),
-        errors,
-        failures: if waited > slo { vec![finding.clone()] } else { Vec::new() },
-        containment: Vec::new(),
-        path: Vec::new(),
-        finding,
-    };
+    let service_of = |node| narrator.service(node);
+    let steps = select_relevant::explanation_steps(&detector.log, None, &failure, &service_of);
+
+    let mut writer = BriefWriter::new(session, Some(&detector), vec![request]);
+    for step in &steps {
+        let error = narrator.to_finding(step, None);
+        writer.add(step, &error);
+        chain.errors.push(error);
+    }
+    chain.errors.sort_by_key(|error| error.at);
+
     let brief = writer.finish(&chain, None, None);
     Some((chain, brief))
 }
@@ -122,8 +172,8 @@ pub(crate) fn is_unusual(waited: Span, slo: Span) -> bool {
 /// Returns the age of the oldest pending request, and the latency bound.
 pub fn longest_wait(session: &Session) -> Option<(Span, Span)> {
     let now = session.clock();
-    let open = session.panel().truth().history().open();
-    let waited = open.map(|call| now.since(call.called_at)).max()?;
+    let pending = session.panel().truth().history().open();
+    let waited = pending.map(|request| now.since(request.called_at)).max()?;
     Some((waited, session.scenario().bounds.on_time))
 }
 

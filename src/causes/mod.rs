@@ -1,5 +1,8 @@
 //! Cause analysis: explains a finding as a chain from fault to error to failure.
 //!
+//! A *finding* is a problem that an *oracle* (a property checker) has reported. A *rerun* simulates
+//! the run again with something changed.
+//!
 //! The analysis has three parts, none of which depends on a protocol or a property:
 //!
 //! 1. A backward slice of the trace proposes faults, and reruns without them decide which ones the

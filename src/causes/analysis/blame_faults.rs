@@ -3,6 +3,11 @@
 //!
 //! Runs are chaotic, so without a harmless fault other requests may fail at other times. A fault is
 //! therefore a cause only if the same kind of harm shrinks or disappears without it.
+//!
+//! `find_causes` first measures the harm with all faults and with none, which sets the scale. It
+//! then tests the suspects with `necessary_faults::decide`, and rechecks those that seem necessary.
+//! It runs no simulation itself: a function that needs a rerun that has not been made returns it as
+//! `Err`, and the caller makes that rerun and calls `find_causes` again.
 
 use std::collections::BTreeSet;
 
@@ -31,8 +36,8 @@ pub(super) const SUSPECTS_MAX: usize = 10;
 /// cause.
 const RESEEDED_RERUNS: u64 = 3;
 
-/// Returns whether so few requests failed that they are just the worst of the slow ones. On another
-/// node, the same fault may then fail none by chance.
+/// Returns whether so few requests failed (at most a tenth of the slow ones) that they are just the
+/// worst of the slow ones. On another node, the same fault may then fail none by chance.
 pub(crate) const fn is_tail(failed: u64, slow: u64) -> bool {
     failed * 10 <= slow
 }
@@ -52,112 +57,170 @@ pub(crate) enum Omission {
     Swapped(FaultId, LeaderSwap),
 }
 
-/// Reference values for judging a rerun: the amount of harm (such as failed requests) with all
-/// faults and with none.
-#[derive(Clone, Copy, Debug)]
-struct HarmScale {
-    with_all_faults: u64,
-    without_faults: u64,
-}
-
-impl HarmScale {
-    fn persists(self, size: u64) -> bool {
-        let (left, of) =
-            (size.saturating_sub(self.without_faults), self.with_all_faults - self.without_faults);
-        left > 0 && (left + NOISE_TOLERANCE) * 100 >= of * PERSISTS_PERCENT
-    }
-
-    fn persists_in(
-        self,
-        rerun: Omission,
-        ask: &dyn Fn(Omission) -> Result<u64, Omission>,
-    ) -> Result<bool, Omission> {
-        match rerun {
-            // A violation counts as 1, so a single rerun says little about how likely it is.
-            Omission::Swapped(fault, swap) if self.with_all_faults == 1 => {
-                swap.repeated().try_fold(true, |all, it| {
-                    Ok(all && self.persists(ask(Omission::Swapped(fault, it))?))
-                })
-            }
-            _ => Ok(self.persists(ask(rerun)?)),
-        }
-    }
-
-    fn is_gone(self, size: u64) -> bool {
-        size * 100 <= self.with_all_faults * GONE_PERCENT
-    }
-}
+/// Returns the amount of harm in a rerun, or `None` if that rerun has not been made yet.
+type MeasureHarm<'a> = &'a dyn Fn(&Omission) -> Option<u64>;
 
 /// Returns the faults that caused a failure, or `None` if reruns cannot tell.
 ///
 /// `proposed` holds the faults that the trace points to, most likely first. `all` holds every fault
-/// that began early enough to be a cause. `size` returns the amount of harm in a rerun, or `None`
-/// if that rerun has not been made yet. `retargeted` lists the reruns without a fault in which the
-/// others hit the same roles instead of the same nodes.
+/// that began early enough to be a cause. `retargeted` lists the reruns without a fault in which
+/// the others hit the same roles instead of the same nodes.
 ///
 /// # Errors
 /// Returns the rerun that is needed next.
 pub(crate) fn find_causes(
     proposed: &[FaultId],
     all: &BTreeSet<FaultId>,
-    size: &dyn Fn(&Omission) -> Option<u64>,
+    measure: MeasureHarm<'_>,
     retargeted: &dyn Fn(FaultId) -> Vec<Omission>,
 ) -> Result<Option<Causes>, Omission> {
-    let ask = |omission: Omission| size(&omission).ok_or(omission);
-    let without = |faults: &BTreeSet<FaultId>| ask(Omission::Faults(faults.clone()));
-    let with_all_faults = without(&BTreeSet::new())?;
+    let with_all_faults = harm_in(Omission::Faults(BTreeSet::new()), measure)?;
+    // The unchanged rerun does not reproduce the failure, so there is nothing to compare.
     if with_all_faults == 0 {
         return Ok(None);
     }
-    let without_faults = without(all)?;
+    let without_faults = harm_in(Omission::Faults(all.clone()), measure)?;
     // Far more harm without the faults is another failure, which says nothing about this one.
     if without_faults > (with_all_faults + NOISE_TOLERANCE) * OTHER_FAILURE_FACTOR {
         return Ok(None);
     }
-    if without_faults > 0
-        && with_all_faults.saturating_sub(without_faults)
-            <= NOISE_TOLERANCE.max(with_all_faults / 5)
-    {
+
+    // No fault is a cause if the failure also occurs without faults, and they add no more than
+    // noise or a fifth of the harm.
+    let added_harm = with_all_faults.saturating_sub(without_faults);
+    if without_faults > 0 && added_harm <= NOISE_TOLERANCE.max(with_all_faults / 5) {
         return Ok(Some(Causes::new()));
     }
-    let scale = HarmScale { with_all_faults, without_faults };
+
+    let scale = HarmScale { measure, with_all_faults, without_faults };
+    let suspects = choose_suspects(proposed, all, &scale)?;
+    let causes = necessary_faults::decide(&suspects, |omitted| scale.match_without(omitted))
+        .map_err(|Unknown(omitted)| Omission::Faults(omitted))?;
+    match causes {
+        Some(causes) if !causes.is_empty() => {
+            recheck_necessary(causes, &scale, retargeted).map(Some)
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Lists the faults to test one by one, least likely first.
+fn choose_suspects(
+    proposed: &[FaultId],
+    all: &BTreeSet<FaultId>,
+    scale: &HarmScale<'_>,
+) -> Result<Vec<Suspect>, Omission> {
     // `proposed` (the faults that the trace points to) usually includes every cause. Confirm that
     // with two reruns, one without those faults and one with only them. The other faults then need
     // no individual tests.
-    let named: BTreeSet<FaultId> = proposed.iter().copied().collect();
-    let others: BTreeSet<FaultId> = all.difference(&named).copied().collect();
-    let suffice = !scale.persists(without(&named)?) && scale.persists(without(&others)?);
-    let wider = others.iter().rev().filter(|_| !suffice);
-    let suspects = proposed.iter().chain(wider).take(SUSPECTS_MAX);
-    let mut suspects: Vec<Suspect> = suspects.map(|fault| (*fault, Strength::Strong)).collect();
-    suspects.reverse();
-    let shows = |faults: &BTreeSet<FaultId>| match without(faults) {
-        Ok(size) if scale.persists(size) => Ok(Shows::Exactly),
-        Ok(_) => Ok(Shows::Nothing),
-        Err(_) => Err(Unknown(faults.clone())),
-    };
-    let found = necessary_faults::decide(&suspects, shows).map_err(|it| Omission::Faults(it.0))?;
-    let Some(mut causes) = found.filter(|causes| !causes.is_empty()) else { return Ok(None) };
+    let proposed_set: BTreeSet<FaultId> = proposed.iter().copied().collect();
+    let others: BTreeSet<FaultId> = all.difference(&proposed_set).copied().collect();
+    let includes_every_cause = !scale.persists_in(Omission::Faults(proposed_set))?
+        && scale.persists_in(Omission::Faults(others.clone()))?;
+
+    let mut faults = proposed.to_vec();
+    if !includes_every_cause {
+        faults.extend(others.iter().rev());
+    }
+    faults.truncate(SUSPECTS_MAX);
+    Ok(faults.into_iter().rev().map(|fault| (fault, Strength::Strong)).collect())
+}
+
+/// Tests the causes that seem necessary again. Removes those that only seem so by coincidence, and
+/// downgrades those without which much of the harm remains.
+fn recheck_necessary(
+    mut causes: Causes,
+    scale: &HarmScale<'_>,
+    retargeted: &dyn Fn(FaultId) -> Vec<Omission>,
+) -> Result<Causes, Omission> {
     for (fault, confirmed) in causes.clone() {
         if confirmed != Confirmed::ButFor {
             continue;
         }
-        // A fault may seem necessary only because it changed when or where another fault hit. Omit
-        // it in more reruns, with other seeds or with targets such as "the leader" resolved again.
-        // If the failure persists in any of them, it is not a cause.
-        let reseeded = (1..=RESEEDED_RERUNS).map(|seed| Omission::Reseeded(fault, seed));
-        let variations = retargeted(fault).into_iter().chain(reseeded);
-        let mut is_replaceable = false;
-        for variation in variations.take_while(|_| causes.len() > 1) {
-            is_replaceable = is_replaceable || scale.persists_in(variation, &ask)?;
-        }
-        if is_replaceable {
+        // A coincidence involves another fault, so a sole cause is not tested for one.
+        if causes.len() > 1 && is_coincidence(fault, scale, retargeted(fault))? {
             causes.remove(&fault);
-        } else if !scale.is_gone(without(&BTreeSet::from([fault]))?) {
+        } else if !scale.is_gone_without(fault)? {
             causes.insert(fault, Confirmed::Minimal);
         }
     }
-    Ok(Some(causes))
+    Ok(causes)
+}
+
+/// A fault may seem necessary only because it changed when or where another fault hit. This omits
+/// it in more reruns, with other seeds or with targets such as "the leader" resolved again, and
+/// returns whether the failure persists in any of them.
+fn is_coincidence(
+    fault: FaultId,
+    scale: &HarmScale<'_>,
+    retargeted: Vec<Omission>,
+) -> Result<bool, Omission> {
+    let reseeded = (1..=RESEEDED_RERUNS).map(|seed| Omission::Reseeded(fault, seed));
+    for rerun in retargeted.into_iter().chain(reseeded) {
+        let persists = match rerun {
+            // The harm of a violation is only 0 or 1, so one rerun says little about how likely it
+            // is. Require it to recur with every seed.
+            Omission::Swapped(_, swap) if scale.with_all_faults == 1 => {
+                scale.persists_with_every_seed(fault, &swap)?
+            }
+            _ => scale.persists_in(rerun)?,
+        };
+        if persists {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns the amount of harm in `rerun`, or `Err(rerun)` if it has not been made yet.
+fn harm_in(rerun: Omission, measure: MeasureHarm<'_>) -> Result<u64, Omission> {
+    measure(&rerun).ok_or(rerun)
+}
+
+/// Compares the harm in a rerun with two reference values: the amounts with all faults and with
+/// none.
+struct HarmScale<'a> {
+    measure: MeasureHarm<'a>,
+    with_all_faults: u64,
+    without_faults: u64,
+}
+
+impl HarmScale<'_> {
+    /// Returns whether most of the harm that the faults add remains in `rerun`.
+    fn persists_in(&self, rerun: Omission) -> Result<bool, Omission> {
+        let remaining = harm_in(rerun, self.measure)?.saturating_sub(self.without_faults);
+        let added = self.with_all_faults - self.without_faults;
+        Ok(remaining > 0 && (remaining + NOISE_TOLERANCE) * 100 >= added * PERSISTS_PERCENT)
+    }
+
+    fn persists_with_every_seed(
+        &self,
+        omitted: FaultId,
+        swap: &LeaderSwap,
+    ) -> Result<bool, Omission> {
+        for seeded_swap in swap.with_each_seed() {
+            if !self.persists_in(Omission::Swapped(omitted, seeded_swap))? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns whether omitting only `fault` leaves at most `GONE_PERCENT` of the harm.
+    fn is_gone_without(&self, fault: FaultId) -> Result<bool, Omission> {
+        let remaining = harm_in(Omission::Faults([fault].into()), self.measure)?;
+        Ok(remaining * 100 <= self.with_all_faults * GONE_PERCENT)
+    }
+
+    /// Says whether the failure persists without the `omitted` faults, in the terms of
+    /// `necessary_faults::decide`.
+    fn match_without(&self, omitted: &BTreeSet<FaultId>) -> Result<Shows, Unknown> {
+        match self.persists_in(Omission::Faults(omitted.clone())) {
+            Ok(true) => Ok(Shows::Exactly),
+            Ok(false) => Ok(Shows::Nothing),
+            Err(_) => Err(Unknown(omitted.clone())),
+        }
+    }
 }
 
 #[cfg(test)]

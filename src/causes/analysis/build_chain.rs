@@ -1,62 +1,68 @@
 //! Assembles the fault → error → failure chain from the results that a root-cause analysis has so
 //! far.
+//!
+//! The errors of a chain come from *steps*: the groups of abnormal conditions, such as a lost
+//! quorum, that `select_relevant` chooses. The *baseline* is the rerun without the blamed faults.
+//!
+//! There are three main results: `chain` for the full report, `brief` for the short explanation,
+//! and `rest` for the failures that still need an analysis of their own. The first two get their
+//! errors from `visit_steps`.
 
 use std::collections::BTreeSet;
 
-use super::blame_faults::Omission;
 use super::collect_evidence::OriginalRun;
-use super::same_failure_criteria::FailureWindow;
 use super::{CauseAnalysis, RerunPurpose, Verdict};
 use crate::causes::chain::{Chain, Confirmed, Named};
 use crate::causes::conditions::condition_kind::ExplainedFailures;
-use crate::oracles::progress::eventual_delivery;
-
+use crate::causes::conditions::condition_log::ConditionLog;
 use crate::causes::conditions::ending::Ending;
-use crate::causes::conditions::exposure::Harmed;
-use crate::causes::conditions::select_relevant::{self, Failure};
+use crate::causes::conditions::exposure::HarmedRequest;
+use crate::causes::conditions::select_relevant::{self, BlamedFaults, Failure};
 use crate::causes::conditions::step::Step;
 use crate::causes::counterfactual::rerun::GRACE;
 use crate::causes::episodes::{self, Episode};
-use crate::causes::render::brief::{Brief, BriefWriter};
+use crate::causes::render::brief::{Brief, BriefWriter, OutageSize};
 use crate::causes::render::conditions::Narrator;
 use crate::causes::trace::backward_slice::Strength;
 use crate::causes::trace::shorten_causal_path;
 use crate::lab::Session;
-use crate::oracles::client_harm::Harm;
-use crate::oracles::client_harm::HarmLog;
-
+use crate::oracles::client_harm::{Harm, HarmLog, Period};
+use crate::oracles::progress::eventual_delivery;
 use crate::oracles::{Finding, Severity};
-use crate::sim::collections::Sort;
 use crate::sim::{FaultId, Instant, Span};
 
 /// How far before a violation to look for abnormal conditions, if no causing fault provides a start
 /// time.
 const LOOK_BACK: Span = Span::secs(2);
 /// How long after its healing a fault is no longer said to contribute to a new outage.
-const BYGONE_AFTER: Span = Span::secs(10);
+const LONG_HEALED_AFTER: Span = Span::secs(10);
+
+/// An error between the faults and the finding.
+struct IntermediateError {
+    finding: Finding,
+    /// When the error cleared, if it did.
+    end: Option<Instant>,
+}
 
 impl CauseAnalysis {
     /// Returns the fault → error → failure chain, based on the reruns completed so far.
     pub fn chain(&self) -> Chain {
-        let (finding, failures) = (self.finding.clone(), self.failures.clone());
+        let finding = self.finding.clone();
+        let failures = self.failures.clone();
+        // The original run has not been read yet, so only the finding and the failures are known.
         let Some(original) = &self.original else {
-            let (faults, errors, containment) = Default::default();
             return Chain {
                 path: vec![finding.event],
                 finding,
-                faults,
-                errors,
+                faults: Vec::new(),
+                errors: Vec::new(),
                 failures,
-                containment,
+                containment: Vec::new(),
             };
         };
         let faults = self.blamed_faults(original);
         Chain {
-            errors: self
-                .intermediate_errors(original)
-                .into_iter()
-                .map(|(error, _)| error)
-                .collect(),
+            errors: self.intermediate_errors().into_iter().map(|error| error.finding).collect(),
             containment: self.containment(original),
             path: shorten_causal_path::best_path(&finding, &faults, &original.slice.proposals),
             finding,
@@ -68,137 +74,170 @@ impl CauseAnalysis {
     /// Returns the time at which each error in the causal chain cleared, or `None` if it did not or
     /// the time is not known.
     pub fn ends(&self) -> Vec<Option<Instant>> {
-        self.original
-            .iter()
-            .flat_map(|original| self.intermediate_errors(original))
-            .map(|(_, until)| until)
-            .collect()
+        self.intermediate_errors().into_iter().map(|error| error.end).collect()
+    }
+
+    /// Returns the short explanation, based on the reruns completed so far.
+    pub(crate) fn brief(&self, session: &Session) -> Brief {
+        let original = self.original.as_ref();
+        let detector = original.and_then(|original| original.measurements.detector.as_ref());
+        let mut writer = BriefWriter::new(session, detector, self.harmed_requests());
+        self.visit_steps(&mut |step, error, _| writer.add(step, &error));
+        writer.finish(&self.chain(), self.outage_size(), self.reruns())
+    }
+
+    fn outage_size(&self) -> Option<OutageSize> {
+        let harm = self.failure_window.request_harm()?;
+        let log = &self.original.as_ref()?.measurements.harm;
+        Some(OutageSize { harm, requests: log.exact_amount(harm, self.failure_window.period) })
     }
 
     /// Returns the failures that need a separate analysis, because they also occur without the
     /// causes that this one found, or only with a later fault. Call this once it is complete.
     pub fn rest(&self) -> Option<Episode> {
         let original = self.original.as_ref()?;
-        let harm_in = |rerun| self.results.get(&rerun).map(|(_, measured)| &measured.harm);
-        let without_causes = harm_in(RerunPurpose::Baseline);
-        let without_later = harm_in(RerunPurpose::Blame(Omission::Faults(BTreeSet::new())))?;
-        let remains = |failure: &&Finding| {
-            let Some(harm) = Harm::of(failure).filter(|harm| harm.is_per_request()) else {
-                return false;
-            };
-            let harm = match self.failure_window.harm {
-                Some(Harm::Unanswered) if harm == Harm::Failed => Harm::Unanswered,
-                _ => harm,
-            };
-            let around = (Instant(failure.at.0.saturating_sub(GRACE.0)), failure.at + GRACE);
-            // The baseline rerun, which omits the faults found to be causes, stops at
-            // `failure_window.until`. It therefore cannot show whether a later failure of another
-            // kind depends on those faults.
-            let is_later = failure.at > self.failure_window.until
-                && Harm::of(failure) != Harm::of(&self.finding);
-            if failure.same(&self.finding) {
-                return false;
-            }
-            if is_later {
-                return without_causes.is_some()
-                    && self.has_new_fault(self.failure_window.last, failure);
-            }
-            let amount = original.measurements.harm.amount(harm, around).max(1);
-            let recurs = |rerun: &HarmLog| rerun.amount(harm, around) * 2 >= amount;
-            without_causes.is_some_and(recurs)
-                || self.has_new_fault(self.failure_window.cutoff, failure) && !recurs(without_later)
-        };
-        episodes::from_findings(self.failures.iter().filter(remains).collect())
+        // Every rerun that tests a cause omits the faults that began after the failure. The one
+        // that omits nothing else therefore shows the run without just those later faults.
+        let without_later_faults = &self.result_without(BTreeSet::new())?.measurements.harm;
+        let failures = self.failures.iter();
+        let unexplained =
+            failures.filter(|failure| self.is_unexplained(failure, original, without_later_faults));
+        episodes::from_findings(unexplained.collect())
     }
 
-    /// Returns whether a fault began between `since` and `failure`.
-    fn has_new_fault(&self, since: Instant, failure: &Finding) -> bool {
-        let mut onsets = self.original.iter().flat_map(|original| original.onsets.values());
-        onsets.any(|(at, _)| *at > since && *at <= failure.at)
+    /// Returns whether `failure`, one of the episode's harmed requests, has another cause than the
+    /// blamed faults. Either it recurs in the baseline, or it needs a fault that began later.
+    fn is_unexplained(
+        &self,
+        failure: &Finding,
+        original: &OriginalRun,
+        without_later_faults: &HarmLog,
+    ) -> bool {
+        let Some(mut harm) = Harm::of(failure) else { return false };
+        if !harm.is_per_request() || failure.same(&self.finding) {
+            return false;
+        }
+        let window = &self.failure_window;
+        let baseline = self.results.get(&RerunPurpose::Baseline);
+        let has_new_fault_since = |since: Instant| {
+            original.onsets.values().any(|onset| since < onset.at && onset.at <= failure.at)
+        };
+
+        // The baseline rerun stops at `window.until`. It therefore cannot show whether a later
+        // failure of another kind depends on the blamed faults.
+        if failure.at > window.until && Some(harm) != Harm::of(&self.finding) {
+            return baseline.is_some() && has_new_fault_since(window.last_harm);
+        }
+
+        // If the analysis compares only unanswered requests, leave out rejections here too.
+        if harm == Harm::Failed && window.harm == Some(Harm::Unanswered) {
+            harm = Harm::Unanswered;
+        }
+        // The failure recurs in a rerun that has at least half as much harm at about the same time.
+        let period = Period { start: failure.at.saturating_sub(GRACE), end: failure.at + GRACE };
+        let original_amount = original.measurements.harm.amount(harm, period).max(1);
+        let recurs_in = |rerun: &HarmLog| rerun.amount(harm, period) * 2 >= original_amount;
+        if baseline.is_some_and(|baseline| recurs_in(&baseline.measurements.harm)) {
+            return true;
+        }
+        has_new_fault_since(window.cutoff) && !recurs_in(without_later_faults)
     }
 
     /// Returns the faults to report as causes: those confirmed by reruns, or else the strongest
     /// candidates from the trace.
     pub(super) fn blamed_faults(&self, original: &OriginalRun) -> Vec<Named> {
-        let strongest = original.slice.proposals.iter().map(|proposal| proposal.strength).max();
-        let named = original.onsets.iter().filter_map(|(fault, (_, effect))| {
-            let proposal = original.slice.proposals.iter().find(|it| it.fault == *fault);
+        let proposals = &original.slice.proposals;
+        let strongest = proposals.iter().map(|proposal| proposal.strength).max();
+
+        let mut causes = Vec::new();
+        for (&fault, onset) in &original.onsets {
+            let proposal = proposals.iter().find(|proposal| proposal.fault == fault);
             let strength = proposal.map(|proposal| proposal.strength);
             let confirmed = match &self.verdict {
-                Verdict::Undecided => (strength? == strongest?).then_some(Confirmed::Proposed),
-                Verdict::Untestable => {
-                    (strength? == Strength::Strong).then_some(Confirmed::Unconfirmed)
+                Verdict::Undecided if strength.is_some() && strength == strongest => {
+                    Confirmed::Proposed
                 }
-                Verdict::Causes(causes) => causes.get(fault).copied(),
-            }?;
-            Some(Named { fault: *fault, via: proposal.map_or(*effect, |it| it.via), confirmed })
-        });
-        let mut named: Vec<Named> = named.collect();
-        if !named.iter().all(|named| self.is_bygone(named, original)) {
-            named.retain(|named| !self.is_bygone(named, original));
+                Verdict::Untestable if strength == Some(Strength::Strong) => Confirmed::Unconfirmed,
+                Verdict::Causes(tested) if tested.contains_key(&fault) => tested[&fault],
+                _ => continue,
+            };
+            let via = proposal.map_or(onset.first_effect, |proposal| proposal.via);
+            causes.push(Named { fault, via, confirmed });
         }
-        if named.iter().any(|named| self.preferred_faults.contains(&named.fault)) {
-            named.retain(|named| self.preferred_faults.contains(&named.fault));
+
+        // Drop the faults that were healed long ago, and then those that the caller did not ask
+        // about. Skip either filter if it would leave no cause.
+        if !causes.iter().all(|cause| self.is_long_healed(cause, original)) {
+            causes.retain(|cause| !self.is_long_healed(cause, original));
         }
-        named
+        if causes.iter().any(|cause| self.preferred_faults.contains(&cause.fault)) {
+            causes.retain(|cause| self.preferred_faults.contains(&cause.fault));
+        }
+        causes
     }
 
     /// Returns whether a fault was healed long before an outage that happens without it too. Such a
     /// fault changes the size of the outage only by chance, for example through which node leads.
-    fn is_bygone(&self, named: &Named, original: &OriginalRun) -> bool {
-        let began =
+    fn is_long_healed(&self, cause: &Named, original: &OriginalRun) -> bool {
+        if cause.confirmed == Confirmed::ButFor || self.failure_window.request_harm().is_none() {
+            return false;
+        }
+        let Some(&healed) = original.healed_at.get(&cause.fault) else { return false };
+        let outage_start =
             self.failures.iter().map(|failure| failure.at).fold(self.finding.at, Instant::min);
-        named.confirmed != Confirmed::ButFor
-            && self.failure_window.harm.is_some_and(Harm::is_per_request)
-            && original.ends.get(&named.fault).is_some_and(|end| *end + BYGONE_AFTER < began)
+        healed + LONG_HEALED_AFTER < outage_start
     }
 
-    /// Returns the intermediate errors between the faults and the finding, each with the time at
-    /// which it cleared, if it did.
-    fn intermediate_errors(&self, original: &OriginalRun) -> Vec<(Finding, Option<Instant>)> {
-        let Some(detector) = &original.measurements.detector else { return Vec::new() };
-        let (finding, mut errors) = (&self.finding, Vec::new());
-        self.visit_steps(&mut |_, error, ending| errors.push((error, ending.map(Ending::at))));
-        errors.order_by_key(|(error, _)| error.at);
-        if matches!(finding.grade, Severity::Deviation | Severity::Breach) {
-            let own = detector.log.conditions.iter().find(|it| {
-                it.finding().is_some_and(|it| it.same(finding) && it.event == finding.event)
-            });
-            let end = |own| detector.ending(&Step::of(vec![own])).map(Ending::at);
-            errors.extend(own.map(|own| (finding.clone(), end(own))));
-        }
+    /// Lists the errors of the chain in time order, followed by the finding if that is an error too.
+    fn intermediate_errors(&self) -> Vec<IntermediateError> {
+        let mut errors = Vec::new();
+        self.visit_steps(&mut |_, finding, ending| {
+            errors.push(IntermediateError { finding, end: ending.map(Ending::at) });
+        });
+        errors.sort_by_key(|error| error.finding.at);
+        errors.extend(self.finding_as_error());
         errors
     }
 
-    /// Returns the short explanation, based on the reruns completed so far.
-    pub(crate) fn brief(&self, session: &Session) -> Brief {
-        let measured = self.original.as_ref().map(|it| &it.measurements);
-        let detector = measured.and_then(|it| it.detector.as_ref());
-        let mut writer = BriefWriter::new(session, detector, self.harmed_requests());
-        self.visit_steps(&mut |step, error, _| writer.add(step, &error));
-        let FailureWindow { harm, window, .. } = self.failure_window;
-        let harm = harm.filter(|it| it.is_per_request()).zip(measured);
-        let size = harm.map(|(harm, it)| (harm, it.harm.exact_amount(harm, window)));
-        writer.finish(&self.chain(), size, self.reruns())
+    /// Returns the finding under analysis, if it is an error that the condition log has recorded.
+    fn finding_as_error(&self) -> Option<IntermediateError> {
+        let finding = &self.finding;
+        if !matches!(finding.grade, Severity::Deviation | Severity::Breach) {
+            return None;
+        }
+        let detector = self.original.as_ref()?.measurements.detector.as_ref()?;
+        let is_same = |logged: &Finding| logged.same(finding) && logged.event == finding.event;
+        let mut conditions = detector.log.conditions.iter();
+        let condition = conditions.find(|condition| condition.finding().is_some_and(is_same))?;
+        let ending = detector.ending(&Step::of(vec![condition]));
+        Some(IntermediateError { finding: finding.clone(), end: ending.map(Ending::at) })
     }
 
     /// Returns the requests that the failure consists of, in the order in which they ended.
-    pub(crate) fn harmed_requests(&self) -> Vec<Harmed> {
-        let (Some(original), Some(harm)) = (&self.original, self.outage_harm()) else {
-            return Vec::new();
-        };
-        let FailureWindow { window, .. } = self.failure_window;
-        let fates = original.measurements.detector.as_ref().map(|it| &it.fates);
-        let harmed = original.measurements.harm.requests(harm, window).map(|(request, period)| {
-            let nodes = fates.map(|it| it.nodes(request)).unwrap_or_default();
-            let is_served_at_once = fates.is_some_and(|it| it.is_served_at_once(request));
-            let is_local_read = fates.is_some_and(|fates| fates.is_local_read(request));
-            Harmed { request, period, nodes, is_served_at_once, is_local_read }
-        });
-        let mut harmed: Vec<Harmed> = harmed.collect();
+    pub(crate) fn harmed_requests(&self) -> Vec<HarmedRequest> {
+        let Some(original) = &self.original else { return Vec::new() };
+        let Some(harm) = self.outage_harm() else { return Vec::new() };
+        let outcomes =
+            original.measurements.detector.as_ref().map(|detector| &detector.attempt_log);
+
+        let requests = original.measurements.harm.requests(harm, self.failure_window.period);
+        // Add what the log of attempts knows about each request.
+        let mut harmed: Vec<HarmedRequest> = requests
+            .map(|(request, period)| HarmedRequest {
+                request,
+                period,
+                nodes: outcomes.map(|outcomes| outcomes.nodes(request)).unwrap_or_default(),
+                is_served_at_once: outcomes
+                    .is_some_and(|outcomes| outcomes.is_served_at_once(request)),
+                is_local_read: outcomes.is_some_and(|outcomes| outcomes.is_local_read(request)),
+            })
+            .collect();
+
         // Reruns count a rejection as slow too, but what led to it does not explain a delay.
-        if let (Some(Harm::Slow), Some(fates)) = (self.failure_window.harm, fates) {
-            harmed.retain(|harmed| !fates.is_rejected(harmed.request));
+        if self.failure_window.harm == Some(Harm::Slow)
+            && let Some(outcomes) = outcomes
+        {
+            harmed.retain(|harmed| !outcomes.is_rejected(harmed.request));
         }
         harmed
     }
@@ -209,74 +248,123 @@ impl CauseAnalysis {
         Some(if harm.is_per_request() { harm } else { Harm::Slow })
     }
 
-    /// Selects the steps between the faults and the finding, and passes each with its text to
-    /// `visit`.
+    /// Selects the steps between the faults and the finding. Passes each to `visit`, with its form
+    /// as an error of the chain and its ending.
     pub(crate) fn visit_steps(&self, visit: &mut dyn FnMut(&Step<'_>, Finding, Option<Ending>)) {
         let Some(original) = &self.original else { return };
         let Some(detector) = &original.measurements.detector else { return };
-        let (finding, harm) = (&self.finding, self.failure_window.harm);
+
+        // Describe the blamed faults and the failure, in the form that `select_relevant` needs.
         let faults: BTreeSet<FaultId> =
-            self.blamed_faults(original).iter().map(|named| named.fault).collect();
+            self.blamed_faults(original).iter().map(|cause| cause.fault).collect();
         let targets = faults.iter().filter_map(|fault| original.targets.get(fault));
         let targets = targets.flatten().copied().collect();
-        let onsets = faults.iter().filter_map(|fault| original.onsets.get(fault));
-        let onset = onsets.map(|(at, _)| *at).min();
-        let outage = harm.filter(|harm| harm.is_per_request());
-        let outage = outage
-            .and_then(|harm| original.measurements.harm.span(harm, self.failure_window.window));
-        // An update is reported as missing long after the last node has stopped spreading it.
-        let is_overdue = finding.property == eventual_delivery::KIND.property;
-        let look_back = if is_overdue { self.scenario.bounds.progress_within } else { LOOK_BACK };
-        let recent = (Instant(finding.at.0.saturating_sub(look_back.0)), finding.at);
-        let (begin, end) = outage.unwrap_or(recent);
-        let is_inherent = original.onsets.is_empty() && self.scenario.services().is_some();
-        let lead_up = (onset.unwrap_or(if is_inherent { Instant::ZERO } else { begin }), end);
+        let primitives = original.primitives.iter().filter(|(fault, _)| faults.contains(fault));
+        let knows_causes = !faults.is_empty() || matches!(self.verdict, Verdict::Causes(_));
+
+        let harm = self.failure_window.harm;
         let harmed = self.harmed_requests();
-        let outcomes = detector.fates.of(&harmed.iter().map(|it| it.request).collect());
-        let primitives = original.primitives.iter().filter(|it| faults.contains(&it.0));
+        let outcomes =
+            detector.attempt_log.outcomes(&harmed.iter().map(|harmed| harmed.request).collect());
         // If no client has been told of an abort, only the decision itself is left to explain.
         let is_decision = self.focus.is_abort && harmed.is_empty();
+
+        let lead_up = self.lead_up(original, &faults);
         let failure = Failure {
-            class: match harm {
-                _ if is_decision => ExplainedFailures::Both,
-                Some(Harm::Unsafe(_)) => ExplainedFailures::Safety,
-                Some(_) => ExplainedFailures::Liveness,
-                None => ExplainedFailures::Both,
-            },
+            class: if is_decision { ExplainedFailures::Both } else { failure_class(harm) },
             lead_up,
-            period: outage.unwrap_or(lead_up),
+            period: self.outage_period(original).unwrap_or(lead_up),
             harmed: &harmed,
             is_partial: harm == Some(Harm::Partial),
             outcomes: &outcomes,
             is_single_violation: is_decision || harm.is_none_or(|harm| !harm.is_outage()),
-            causes: (onset.is_some() || matches!(self.verdict, Verdict::Causes(_)))
-                .then_some((&faults, &targets)),
-            primitives: primitives.map(|(fault, it)| (*fault, &**it)).collect(),
+            causes: knows_causes.then_some(BlamedFaults { faults: &faults, targets: &targets }),
+            primitives: primitives.map(|(fault, primitive)| (*fault, &**primitive)).collect(),
             focus: &self.focus,
             is_ancestor: &|event| original.slice.holds(event),
-            is_itself: &|condition| condition.fact.kind.id() == finding.property,
+            is_itself: &|condition| condition.fact.kind.id() == self.finding.property,
         };
-        let baseline = self.results.get(&RerunPurpose::Baseline);
-        let baseline = baseline.and_then(|(_, it)| Some(&it.detector.as_ref()?.log));
-        let is_custom = self.custom_protocol.is_some();
-        let narrator =
-            Narrator::new(&self.scenario, is_custom, self.values.with_writes_of(&detector.values));
-        let group = |node| narrator.service(node);
+
+        let values = self.values.with_writes_of(&detector.values);
+        let narrator = Narrator::new(&self.scenario, self.custom_protocol.is_some(), values);
+        let service_of = |node| narrator.service(node);
+        let baseline = self.baseline_conditions();
+        let steps =
+            select_relevant::explanation_steps(&detector.log, baseline, &failure, &service_of);
+
+        // Turn each step into an error, dated so that it does not appear before its cause.
+        let lead_up_start = lead_up.start;
         let mut previous = Instant::ZERO;
-        for step in select_relevant::explanation_steps(&detector.log, baseline, &failure, &group) {
-            // Date the error no earlier than the start of its fault, so that the timeline lists the
-            // fault first. A delayed message, for example, may have been sent before the fault that
-            // delayed it began.
-            let onset = step.first().fact.fault.and_then(|fault| original.onsets.get(&fault));
+        for step in steps {
             let ending = detector.ending(&step);
-            let error = narrator.to_finding(&step, ending);
-            let mut at = error.at.max(onset.map_or(lead_up.0, |it| it.0));
-            // A rate holds for a whole second, so it need not be dated before its cause in that second.
-            if step.is_rate() && previous <= step.first().first().at {
-                at = at.max(previous);
-            }
-            previous = at;
-            visit(&step, Finding { at, ..error }, ending);
+            let mut error = narrator.to_finding(&step, ending);
+            error.at = error.at.max(earliest_date(&step, original, lead_up_start, previous));
+            previous = error.at;
+            visit(&step, error, ending);
         }
     }
+
+    /// Returns the period in which to look for abnormal conditions. It begins with the first of the
+    /// blamed `faults` if there are any, and ends with the failure.
+    fn lead_up(&self, original: &OriginalRun, faults: &BTreeSet<FaultId>) -> Period {
+        // An update is reported as missing long after the last node has stopped spreading it, so
+        // look back over the whole time that it had to arrive.
+        let is_overdue = self.finding.property == eventual_delivery::KIND.property;
+        let look_back = if is_overdue { self.scenario.bounds.progress_within } else { LOOK_BACK };
+        let before_finding =
+            Period { start: self.finding.at.saturating_sub(look_back), end: self.finding.at };
+        let Period { start, end } = self.outage_period(original).unwrap_or(before_finding);
+
+        let onsets = faults.iter().filter_map(|fault| original.onsets.get(fault));
+        if let Some(first_fault) = onsets.map(|onset| onset.at).min() {
+            return Period { start: first_fault, end };
+        }
+        // No fault is blamed. If a service graph fails without any fault at all, search the whole
+        // run.
+        let is_faultless_service_graph =
+            original.onsets.is_empty() && self.scenario.services().is_some();
+        Period { start: if is_faultless_service_graph { Instant::ZERO } else { start }, end }
+    }
+
+    /// Returns the period in which requests were harmed, if the failure consists of requests.
+    fn outage_period(&self, original: &OriginalRun) -> Option<Period> {
+        let harm = self.failure_window.request_harm()?;
+        original.measurements.harm.span(harm, self.failure_window.period)
+    }
+
+    fn baseline_conditions(&self) -> Option<&ConditionLog> {
+        let baseline = self.results.get(&RerunPurpose::Baseline)?;
+        Some(&baseline.measurements.detector.as_ref()?.log)
+    }
+}
+
+const fn failure_class(harm: Option<Harm>) -> ExplainedFailures {
+    match harm {
+        Some(Harm::Unsafe(_)) => ExplainedFailures::Safety,
+        Some(_) => ExplainedFailures::Liveness,
+        None => ExplainedFailures::Both,
+    }
+}
+
+/// Returns the earliest time that the timeline may show for `step`. `previous` is the time that it
+/// shows for the step before.
+fn earliest_date(
+    step: &Step<'_>,
+    original: &OriginalRun,
+    lead_up_start: Instant,
+    previous: Instant,
+) -> Instant {
+    // Date the error no earlier than the start of its fault, so that the timeline lists the fault
+    // first. A delayed message, for example, may have been sent before the fault that delayed it
+    // began.
+    let condition = step.first();
+    let onset = condition.fact.fault.and_then(|fault| original.onsets.get(&fault));
+    let fault_start = onset.map_or(lead_up_start, |onset| onset.at);
+
+    // A rate is measured over a whole second. If the previous step began within that second, show
+    // the rate no earlier than that step, so that the timeline keeps their causal order.
+    if step.is_rate() && previous <= condition.first().at {
+        return fault_start.max(previous);
+    }
+    fault_start
 }

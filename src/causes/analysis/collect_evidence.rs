@@ -1,11 +1,17 @@
 //! Collects the evidence about one finding from the original run: the harm to clients, abnormal
 //! cluster conditions, candidate faults, and mechanisms that contained errors.
+//!
+//! `Measurements` are taken of the original run and of each rerun. `OriginalRun` adds what only the
+//! original's trace (a `Memory`) is searched for. A *primitive* is one low-level effect of a fault,
+//! such as cutting a link. The trace records its application as `EventKind::Pulled`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::causes::conditions::condition_log::Condition;
 use crate::causes::conditions::{ConditionDetector, Focus};
-use crate::causes::containment::{self, ContainmentEvent, contained_by_placement};
+use crate::causes::containment::contained_by_placement::contained_by_placement;
+use crate::causes::containment::{self, ContainmentEvent, SearchScope};
 use crate::causes::counterfactual::leader_swap::Leaders;
 use crate::causes::counterfactual::pin_fault_targets;
 use crate::causes::counterfactual::rerun::GRACE;
@@ -41,13 +47,16 @@ impl Measurements {
     pub fn of_session(session: &Session, focus: Focus) -> Measurements {
         let is_custom = session.custom_protocol().is_some();
         let mut measurements = Measurements::new(session.scenario(), is_custom, Some(focus));
+        // Replay the stored records, each with the oracle signals that it triggered. Both lists are
+        // ordered by record ID.
         let (first, next) = Memory::reach(session);
         let signals: Vec<Signal> = session.signals().cloned().collect();
-        let mut later = &signals[signals.partition_point(|signal| signal.event() < first)..];
+        let mut unread = &signals[signals.partition_point(|signal| signal.event() < first)..];
         for record in (first.0..next.0).map_while(|id| session.record(EventId(id))) {
-            let own = later.iter().take_while(|signal| signal.event() <= record.id).count();
-            measurements.observe(record, &later[..own]);
-            later = &later[own..];
+            let count = unread.iter().take_while(|signal| signal.event() <= record.id).count();
+            let (signals_of_record, later) = unread.split_at(count);
+            measurements.observe(record, signals_of_record);
+            unread = later;
         }
         measurements.harm.finalize(session.clock(), &session.verdicts());
         measurements
@@ -56,8 +65,8 @@ impl Measurements {
     pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
         self.harm.observe(record, signals);
         self.leaders.observe(record);
-        if let Some(watcher) = &mut self.detector {
-            watcher.observe(record, signals);
+        if let Some(detector) = &mut self.detector {
+            detector.observe(record, signals);
         }
     }
 }
@@ -69,90 +78,130 @@ pub(super) struct OriginalRun {
     /// The run's inputs, with each fault's target (such as "the leader") replaced by the nodes that
     /// it actually affected.
     pub pinned_inputs: Vec<TimedInput>,
+    /// The records that led to the finding, and the candidate faults among them.
     pub slice: Slice,
-    /// When each fault was first applied, and the record of its first effect.
-    pub onsets: BTreeMap<FaultId, (Instant, EventId)>,
+    pub onsets: BTreeMap<FaultId, Onset>,
     /// When each fault was healed, if it was.
-    pub ends: BTreeMap<FaultId, Instant>,
+    pub healed_at: BTreeMap<FaultId, Instant>,
     /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
-    /// What each fault applied.
+    /// The primitives that were applied, each under the ID of its fault.
     pub primitives: Vec<(FaultId, Arc<FaultPrimitive>)>,
     pub containments: Vec<ContainmentEvent>,
     /// Number of times each mechanism contained an error, up to shortly after the finding.
     pub containment_counts: BTreeMap<&'static str, u32>,
 }
 
+/// The beginning of a fault.
+#[derive(Debug)]
+pub(super) struct Onset {
+    /// When the fault was first applied.
+    pub at: Instant,
+    /// The record of its first effect or, if it had none, of its first application.
+    pub first_effect: EventId,
+}
+
 impl OriginalRun {
+    /// Reads the evidence about `finding` from `trace`. `inputs` are the run's timed commands, such
+    /// as fault injections.
     pub fn read(
-        memory: &dyn Memory,
-        (scenario, inputs): (&Scenario, &[TimedInput]),
+        trace: &dyn Memory,
+        scenario: &Scenario,
+        inputs: &[TimedInput],
         finding: &Finding,
         measurements: Measurements,
     ) -> OriginalRun {
-        let index = Index::read(memory, memory.reach().1, &scenario.network);
-        let mut slice = Slice::cut(memory, &index, finding);
+        // Search backwards from the finding for candidate faults (`proposals`).
+        let (_, next_record) = trace.reach();
+        let index = Index::read(trace, next_record, &scenario.network);
+        let mut slice = Slice::cut(trace, &index, finding);
         for proposal in &mut slice.proposals {
-            proposal.path = shorten_causal_path::shorten_path(memory, &proposal.path);
+            proposal.path = shorten_causal_path::shorten_path(trace, &proposal.path);
         }
-        let applied = memory.pulled();
-        let (mut onsets, mut targets) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
-        let mut primitives = Vec::new();
-        for record in &applied {
-            if let EventKind::Pulled { fault, lever: ref primitive } = record.what {
-                targets.entry(fault).or_default().extend(primitive.held().unwrap_or_default());
-                primitives.push((fault, Arc::clone(primitive)));
-                let effect = index.effects.get(&fault).copied().unwrap_or(record.id);
-                onsets.entry(fault).or_insert((record.at, effect));
-            }
-        }
-        let mut ends = BTreeMap::new();
-        for record in index.levers.keys().filter_map(|id| memory.record(*id)) {
-            if let EventKind::Healed(fault) = record.what {
-                ends.insert(fault, record.at);
-            }
-        }
-        let suspects: Vec<FaultId> = slice.proposals.iter().map(|it| it.fault).collect();
-        let begin = index.levers.iter().find(|(_, fault)| suspects.contains(fault));
-        let begin = begin.map_or(finding.event, |(id, _)| *id);
-        let conditions = measurements.detector.iter().flat_map(|watcher| &watcher.log.conditions);
-        let errors =
-            conditions.filter(|it| it.finding().is_some() && slice.holds(it.first().event));
-        let (errors, end) = (errors.collect::<Vec<_>>(), finding.at + containment::LOOK_AHEAD);
-        let mut containments = containment::find(memory, &index, (&suspects, begin), &errors, end);
-        containments.extend(contained_by_placement::contained_by_placement(
-            memory,
+
+        // Find the mechanisms that contained the effects of those faults.
+        let suspects: Vec<FaultId> =
+            slice.proposals.iter().map(|proposal| proposal.fault).collect();
+        let scope = SearchScope {
+            suspects: &suspects,
+            first_record: containment::first_fault_record(&index, &suspects)
+                .unwrap_or(finding.event),
+            until: finding.at + containment::LOOK_AHEAD,
+        };
+        let errors = errors_in_slice(&measurements, &slice);
+        let mut containments = containment::find(trace, &index, scope, &errors);
+        containments.extend(contained_by_placement(
+            trace,
             &index,
-            (&suspects, inputs),
+            &suspects,
+            inputs,
             scenario.nodes,
         ));
-        let pinned_inputs = pin_fault_targets::pin(inputs, &applied);
-        let containment_counts = count_containments(memory, finding.at + GRACE);
-        OriginalRun {
+
+        // Note when and where each fault was applied.
+        let applied = trace.pulled();
+        let mut original = OriginalRun {
             measurements,
-            pinned_inputs,
+            pinned_inputs: pin_fault_targets::pin(inputs, &applied),
             slice,
-            onsets,
-            ends,
-            targets,
-            primitives,
+            onsets: BTreeMap::new(),
+            healed_at: healing_times(trace, &index),
+            targets: BTreeMap::new(),
+            primitives: Vec::new(),
             containments,
-            containment_counts,
+            containment_counts: count_containments(trace, finding.at + GRACE),
+        };
+        for record in applied {
+            original.add_applied_primitive(record, &index);
         }
+        original
+    }
+
+    fn add_applied_primitive(&mut self, record: &Record, index: &Index) {
+        let EventKind::Pulled { fault, lever: primitive } = &record.what else { return };
+        self.targets.entry(*fault).or_default().extend(primitive.held().unwrap_or_default());
+        self.primitives.push((*fault, Arc::clone(primitive)));
+        let first_effect = index.effects.get(fault).copied().unwrap_or(record.id);
+        self.onsets.entry(*fault).or_insert(Onset { at: record.at, first_effect });
     }
 
     /// Lists the faults that were applied at or before `cutoff`.
     pub fn faults_until(&self, cutoff: Instant) -> BTreeSet<FaultId> {
-        self.onsets.iter().filter(|(_, (at, _))| *at <= cutoff).map(|(fault, _)| *fault).collect()
+        self.onsets
+            .iter()
+            .filter(|(_, onset)| onset.at <= cutoff)
+            .map(|(fault, _)| *fault)
+            .collect()
     }
 }
 
-fn count_containments(memory: &dyn Memory, until: Instant) -> BTreeMap<&'static str, u32> {
+/// Lists the errors that oracles reported on the causal path to the finding.
+fn errors_in_slice<'a>(measurements: &'a Measurements, slice: &Slice) -> Vec<&'a Condition> {
+    let Some(detector) = &measurements.detector else { return Vec::new() };
+    let conditions = detector.log.conditions.iter();
+    conditions
+        .filter(|condition| condition.finding().is_some() && slice.holds(condition.first().event))
+        .collect()
+}
+
+fn healing_times(trace: &dyn Memory, index: &Index) -> BTreeMap<FaultId, Instant> {
+    let mut times = BTreeMap::new();
+    for record in index.levers.keys().filter_map(|id| trace.record(*id)) {
+        if let EventKind::Healed(fault) = record.what {
+            times.insert(fault, record.at);
+        }
+    }
+    times
+}
+
+/// Counts how often each mechanism contained an error, up to `until`.
+fn count_containments(trace: &dyn Memory, until: Instant) -> BTreeMap<&'static str, u32> {
+    let (EventId(first), _) = trace.reach();
+    let records = (first..).map_while(|id| trace.record(EventId(id)));
     let mut counts = BTreeMap::new();
-    let known = (memory.reach().0.0..).map_while(|id| memory.record(EventId(id)));
-    for record in known.take_while(|record| record.at <= until) {
-        if let EventKind::Noted(ProtocolEvent::Contained { by, .. }) = record.what {
-            *counts.entry(by).or_default() += 1;
+    for record in records.take_while(|record| record.at <= until) {
+        if let EventKind::Noted(ProtocolEvent::Contained { by: mechanism, .. }) = record.what {
+            *counts.entry(mechanism).or_default() += 1;
         }
     }
     counts

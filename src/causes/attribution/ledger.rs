@@ -1,4 +1,8 @@
-//! The harm in one run, kept so that it can be counted as of any earlier time.
+//! A [`Ledger`] records the harmed requests and the violations of one run, so that they can be
+//! counted as of any earlier time. The counts agree with those in the UI's chart of failures.
+//!
+//! Call `observe` with each trace record and its *signals*, by which the oracles (property
+//! checkers) raise and clear violations. Then query the ledger with a time `now`.
 
 use std::collections::BTreeMap;
 
@@ -11,50 +15,67 @@ use crate::lab::session::silent_stalls::SilentStalls;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::finding_facts::Request;
 use crate::oracles::{Signal, Subject};
-use crate::sim::{Address, ClientReport, EventKind, Instant, Op, Outcome, Record};
+use crate::sim::{Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, Record};
 
-/// What a request can suffer, as the lanes count it.
+/// A kind of harm to one request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Fate {
+pub(crate) enum RequestHarm {
     /// A read returned a value that no client wrote.
     Corrupt,
     Stale,
     Failed,
     Partial,
     Slow,
-    /// It is overdue, and may yet fail.
+    /// The request is overdue, and may yet fail.
     Waiting,
 }
 
+/// A request that had been harmed by a given time.
+pub(super) struct HarmedRequest {
+    pub harm: RequestHarm,
+    pub began: Instant,
+}
+
 #[derive(Clone, Copy, Debug)]
-struct Entry {
-    fate: Fate,
+struct FinishedRequest {
+    harm: RequestHarm,
     began: Instant,
     ended: Instant,
 }
 
 #[derive(Debug)]
+struct Violation {
+    property: &'static str,
+    subject: Subject,
+    start: Instant,
+    /// `None` while the violation lasts.
+    end: Option<Instant>,
+}
+
+#[derive(Debug)]
 pub(super) struct Ledger {
+    /// Decides whether a request was slow or failed.
     contract: Contract,
-    reads: Option<ReadChecker>,
-    open: BTreeMap<Request, Instant>,
-    /// The finished requests that suffered. One that was both stale and slow has two entries.
-    entries: Vec<Entry>,
-    /// Each violation with its start and, unless it still lasts, its end.
-    violations: Vec<(&'static str, Subject, Instant, Option<Instant>)>,
+    read_checker: Option<ReadChecker>,
+    /// When each unfinished request began.
+    pending: BTreeMap<Request, Instant>,
+    /// The finished requests that were harmed. One that was both stale and slow has two entries.
+    finished: Vec<FinishedRequest>,
+    violations: Vec<Violation>,
+    /// The stalls that no signal reports, because only the passing of time causes them.
     pub silent_stalls: SilentStalls,
     pub leaders: Leaders,
 }
 
 impl Ledger {
     pub fn new(session: &Session) -> Ledger {
-        let (scenario, contract) = (session.scenario(), session.requests().contract);
+        let scenario = session.scenario();
         Ledger {
-            // The lanes of a service graph without an SLO call a request slow by this bound.
-            contract: contract.with_slo(scenario.bounds.on_time),
-            reads: ReadChecker::new(scenario),
-            open: BTreeMap::new(),
-            entries: Vec::new(),
+            // If a service graph has no SLO, use the scenario's latency bound, as the chart does.
+            contract: session.requests().contract.with_slo(scenario.bounds.on_time),
+            read_checker: ReadChecker::new(scenario),
+            pending: BTreeMap::new(),
+            finished: Vec::new(),
             violations: Vec::new(),
             silent_stalls: SilentStalls::default(),
             leaders: Leaders::default(),
@@ -62,96 +83,149 @@ impl Ledger {
     }
 
     pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
-        signals.iter().for_each(|signal| self.observe_signal(signal));
-        self.leaders.observe(record);
-        if let Some(reads) = &mut self.reads {
-            reads.observe(record);
+        for signal in signals {
+            self.observe_signal(signal);
         }
-        let (call, result) = match record.what {
-            _ if !matches!(record.who, Some(Address::Client(_))) => return,
+        self.leaders.observe(record);
+        if let Some(checker) = &mut self.read_checker {
+            checker.observe(record);
+        }
+
+        if !matches!(record.who, Some(Address::Client(_))) {
+            return;
+        }
+        match record.what {
             EventKind::Client(ClientReport::Called { call, .. }) => {
-                self.open.insert((call.client, call.serial), record.at);
-                return;
+                self.pending.insert((call.client, call.serial), record.at);
             }
             EventKind::Client(ClientReport::Returned { call, op, outcome, .. }) => {
-                (call, Some((op, outcome)))
+                self.finish_request(call, record.at, Some((op, outcome)));
             }
-            EventKind::Client(ClientReport::GaveUp { call, .. }) => (call, None),
-            _ => return,
-        };
-        let Some(began) = self.open.remove(&(call.client, call.serial)) else { return };
-        let outcome = result.map(|(_, outcome)| outcome);
-        let status = self.contract.status(outcome, record.at.since(began));
-        let read = match (result, &self.reads) {
-            (Some((Op::Read { key }, Outcome::Read(value))), Some(reads)) => {
-                reads.judge_read(key, value, began)
+            EventKind::Client(ClientReport::GaveUp { call, .. }) => {
+                self.finish_request(call, record.at, None);
+            }
+            _ => {}
+        }
+    }
+
+    /// Records each kind of harm that a request suffered. `response` is `None` if the client gave
+    /// up.
+    fn finish_request(&mut self, call: CallId, ended: Instant, response: Option<(Op, Outcome)>) {
+        let Some(began) = self.pending.remove(&(call.client, call.serial)) else { return };
+        let outcome = response.map(|(_, outcome)| outcome);
+        let status = self.contract.status(outcome, ended.since(began));
+        let bad_read = match (response, &self.read_checker) {
+            (Some((Op::Read { key }, Outcome::Read(value))), Some(checker)) => {
+                checker.judge_read(key, value, began)
             }
             _ => None,
         };
-        let fates = [
-            (Fate::Corrupt, read == Some(BadRead::Wrong)),
-            (Fate::Stale, read == Some(BadRead::Stale)),
-            (Fate::Failed, status.is_failed()),
-            (Fate::Partial, outcome == Some(Outcome::IN_PART)),
-            (Fate::Slow, status == Status::Slow),
+
+        let harms = [
+            (RequestHarm::Corrupt, bad_read == Some(BadRead::Wrong)),
+            (RequestHarm::Stale, bad_read == Some(BadRead::Stale)),
+            (RequestHarm::Failed, status.is_failed()),
+            (RequestHarm::Partial, outcome == Some(Outcome::IN_PART)),
+            (RequestHarm::Slow, status == Status::Slow),
         ];
-        for (fate, _) in fates.into_iter().filter(|(_, applies)| *applies) {
-            self.entries.push(Entry { fate, began, ended: record.at });
+        for (harm, applies) in harms {
+            if applies {
+                self.finished.push(FinishedRequest { harm, began, ended });
+            }
         }
     }
 
     fn observe_signal(&mut self, signal: &Signal) {
         match signal {
             Signal::Raised(finding) => {
-                let is_counted = Harm::of(finding).is_some_and(Harm::is_per_request)
+                // Skip a finding about one harmed request, because `finish_request` records that.
+                let is_counted_as_request = Harm::of(finding).is_some_and(Harm::is_per_request)
                     && matches!(finding.subject, Subject::Call(..));
-                if !is_counted {
-                    // A safety violation is an event. It would otherwise hide every later one.
-                    let end = finding.is_safety().then_some(finding.at);
-                    self.violations.push((finding.property, finding.subject, finding.at, end));
+                if is_counted_as_request {
+                    return;
                 }
+                self.violations.push(Violation {
+                    property: finding.property,
+                    subject: finding.subject,
+                    start: finding.at,
+                    // A safety violation ends at once. It would otherwise hide every later one.
+                    end: finding.is_safety().then_some(finding.at),
+                });
             }
             Signal::Cleared { property, subject, at, .. } => {
-                let mut all = self.violations.iter_mut();
-                if let Some((.., end)) = all.rfind(|it| (it.0, it.1) == (*property, *subject)) {
-                    end.get_or_insert(*at);
+                let latest = self.violations.iter_mut().rfind(|violation| {
+                    violation.property == *property && violation.subject == *subject
+                });
+                if let Some(violation) = latest {
+                    violation.end.get_or_insert(*at);
                 }
             }
         }
     }
 
-    /// Lists what requests had suffered by `now`, each with the time at which its request began.
-    pub fn fates(&self, now: Instant) -> impl Iterator<Item = (Fate, Instant)> {
+    /// Lists the requests that had been harmed by `now`, once for each kind of harm.
+    pub fn harmed_requests(&self, now: Instant) -> impl Iterator<Item = HarmedRequest> {
         let is_overdue = move |began: Instant| self.contract.is_late(now.since(began));
-        let finished = self.entries.iter().filter_map(move |it| match it.fate {
-            fate if it.ended <= now => Some((fate, it.began)),
-            Fate::Failed | Fate::Slow if is_overdue(it.began) => Some((Fate::Waiting, it.began)),
-            _ => None,
+        let finished = self.finished.iter().filter_map(move |request| {
+            let harm = match request.harm {
+                harm if request.ended <= now => harm,
+                // The request ended after `now`, so at `now` it was only overdue.
+                RequestHarm::Failed | RequestHarm::Slow if is_overdue(request.began) => {
+                    RequestHarm::Waiting
+                }
+                _ => return None,
+            };
+            Some(HarmedRequest { harm, began: request.began })
         });
-        let open = self.open.values().filter(move |began| is_overdue(**began));
-        finished.chain(open.map(|began| (Fate::Waiting, *began)))
+        let overdue = self.pending.values().copied().filter(move |began| is_overdue(*began));
+        finished.chain(overdue.map(|began| HarmedRequest { harm: RequestHarm::Waiting, began }))
     }
 
-    /// Returns the number of requests with `fate` that this run's own lanes show at `now`. They call
-    /// overdue requests slow, unless one has failed while those were waiting.
-    pub fn shown(&self, fate: Fate, now: Instant) -> u64 {
-        let with = |fate| self.fates(now).filter(move |it| it.0 == fate).map(|it| it.1);
-        let has_failed_since = |began| {
-            let mut failed = self.entries.iter().filter(|it| it.fate == Fate::Failed);
-            failed.any(|it| it.ended <= now && self.contract.is_late(it.ended.since(began)))
+    /// Lists the start times of the requests that had suffered `harm` by `now`.
+    pub fn start_times(&self, harm: RequestHarm, now: Instant) -> impl Iterator<Item = Instant> {
+        self.harmed_requests(now)
+            .filter(move |request| request.harm == harm)
+            .map(|request| request.began)
+    }
+
+    /// Returns the number of requests with `harm` that the chart of this run shows at `now`. The
+    /// chart counts overdue requests as slow, unless a request has failed since the oldest of them
+    /// became overdue.
+    pub fn displayed_count(&self, harm: RequestHarm, now: Instant) -> u64 {
+        let mut count = self.start_times(harm, now).count();
+        if harm == RequestHarm::Slow && !self.has_failure_while_waiting(now) {
+            count += self.start_times(RequestHarm::Waiting, now).count();
+        }
+        count as u64
+    }
+
+    /// Returns whether a request has failed since the oldest waiting request became overdue.
+    fn has_failure_while_waiting(&self, now: Instant) -> bool {
+        let Some(oldest_start) = self.start_times(RequestHarm::Waiting, now).min() else {
+            return false;
         };
-        let is_waiting_slow =
-            fate == Fate::Slow && !with(Fate::Waiting).min().is_some_and(has_failed_since);
-        with(fate).chain(with(Fate::Waiting).filter(|_| is_waiting_slow)).count() as u64
+        self.finished.iter().any(|request| {
+            request.harm == RequestHarm::Failed
+                && request.ended <= now
+                && self.contract.is_late(request.ended.since(oldest_start))
+        })
     }
 
     /// Lists the periods until `now` in which `property` was violated.
     pub fn periods(&self, property: &'static str, now: Instant) -> impl Iterator<Item = Bar> {
-        let raised = self.violations.iter().filter(move |it| it.0 == property && it.2 <= now);
-        let raised = raised.map(move |&(.., start, end)| (start, end.unwrap_or(now)));
-        let silent = self.silent_stalls.periods.iter();
-        let silent = silent.filter(move |it| it.finding.property == property && it.first <= now);
-        let all = raised.chain(silent.map(|it| (it.first, it.last)));
-        all.map(move |(start, end)| Bar { start, end: end.min(now) })
+        let raised =
+            self.violations.iter().filter(move |violation| violation.property == property).map(
+                move |violation| Bar { start: violation.start, end: violation.end.unwrap_or(now) },
+            );
+        let silent = self
+            .silent_stalls
+            .periods
+            .iter()
+            .filter(move |stall| stall.finding.property == property)
+            .map(|stall| Bar { start: stall.first, end: stall.last });
+        raised
+            .chain(silent)
+            .filter(move |period| period.start <= now)
+            .map(move |period| Bar { end: period.end.min(now), ..period })
     }
 }

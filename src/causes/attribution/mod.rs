@@ -1,10 +1,19 @@
-//! Says what each fault of a live run caused, by reruns in the background.
+//! Works out what each fault of a live run caused, by reruns in the background. The UI shows the
+//! result, a [`Blame`], beside each fault in its chart of faults, errors and failures.
+//!
+//! A [`Question`] lists the failures so far and the faults to test. It is answered in three stages:
+//!
+//! 1. The unchanged rerun catches up with the run. It shows which nodes each fault hit.
+//! 2. The reruns that remain from earlier questions catch up.
+//! 3. `verdict` compares the reruns. If it needs one that does not exist yet, that one is made, and
+//!    the comparison starts again.
 //!
 //! The rerun without a fault is the one that the user sees when comparing runs, so the two agree.
-//! Reruns follow the run instead of starting again, and keep their history. The marks therefore
+//! Reruns follow the run instead of starting again, and keep their history. The results therefore
 //! depend only on the run and the time.
 //!
-//! Non-goals: fixes, and the errors of a fault that has caused a failure.
+//! The UI calls `follow` whenever the run moves, `work` while `is_busy`, and `blames` to draw. This
+//! module does not search for fixes, nor list the errors of a fault that has caused a failure.
 
 mod comparison;
 mod ledger;
@@ -16,11 +25,11 @@ mod verdict;
 
 use std::collections::BTreeMap;
 
-pub(crate) use ledger::Fate;
+pub(crate) use ledger::RequestHarm;
 pub(crate) use question::Effect;
 use question::Question;
 use rerun::{Rerun, Variation, first_difference};
-use verdict::Judge;
+use verdict::Evaluator;
 
 use super::counterfactual::pin_fault_targets::name_targets;
 use crate::lab::assessment::Assessment;
@@ -31,17 +40,17 @@ use crate::sim::{FaultId, Instant, Span, TimedInput};
 /// faults would otherwise take hours.
 #[cfg(any(test, feature = "terminal"))]
 pub(crate) const EXPORT_EVENTS_MAX: u64 = 10_000_000;
-/// The age up to which marks are shown while the reruns catch up.
+/// The age up to which an earlier answer is shown while the reruns catch up.
 const LAG_MAX: Span = Span::secs(2);
 
 /// How much of an effect is due to a fault. For a violation, both amounts are 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Share {
     pub effect: Effect,
-    /// How much less the comparison without the fault shows.
-    pub drop: u64,
-    /// The part of that which depends neither on the seed nor on which node is the leader.
-    pub sure: u64,
+    /// How much smaller the effect is in the rerun without the fault.
+    pub reduction: u64,
+    /// The part of `reduction` that depends neither on the seed nor on which node is the leader.
+    pub confirmed_reduction: u64,
 }
 
 /// What reruns have shown about a fault. If its effects differ, the first in this order is chosen.
@@ -55,7 +64,8 @@ pub(crate) enum Blame {
     Mixed,
     /// There is less harm without the fault, but only because other faults then hit other roles.
     ChangedLeader,
-    /// There is less harm without the fault, but not with other seeds, or there is worse instead.
+    /// There is less harm without the fault, but not with other seeds, or there is worse harm
+    /// instead.
     Unclear,
     /// The failures are the same without the fault, but an oracle no longer finds this error.
     CausedError(&'static str),
@@ -82,23 +92,48 @@ pub(crate) type Blames = BTreeMap<FaultId, Blame>;
 #[derive(Debug)]
 struct Inquiry {
     question: Question,
-    /// The inputs with every fault aimed at nodes. Known once the unchanged rerun has caught up.
-    named: Option<Vec<TimedInput>>,
+    /// The inputs, with targets such as "the leader" replaced by nodes. Known once the unchanged
+    /// rerun has caught up.
+    resolved_inputs: Option<Vec<TimedInput>>,
     /// The time up to which the reruns go.
     horizon: Instant,
-    /// The reruns that have yet to reach it.
-    behind: Vec<Variation>,
+    /// The reruns that have yet to reach the horizon.
+    unfinished: Vec<Variation>,
 }
 
+#[derive(Debug)]
+struct Answer {
+    question: Question,
+    blames: Blames,
+}
+
+impl Answer {
+    /// Returns whether this answer may be shown until `newer` has been answered.
+    fn approximates(&self, newer: &Question) -> bool {
+        newer.effects == self.question.effects
+            && newer.errors == self.question.errors
+            && newer.now.since(self.question.now) <= LAG_MAX
+    }
+}
+
+/// The scenario and seed of the run that the reruns follow.
+#[derive(Debug)]
+struct FollowedRun {
+    scenario: Scenario,
+    seed: u64,
+}
+
+/// The reruns that follow one live run, and the blames that they have shown so far.
 #[derive(Debug, Default)]
 pub(crate) struct Attribution {
-    /// The run that the reruns follow: its scenario and seed, and its inputs.
-    run: Option<(Scenario, u64)>,
-    journal: Vec<TimedInput>,
+    run: Option<FollowedRun>,
+    /// The inputs of the run: its faults, heals and changes of settings.
+    inputs: Vec<TimedInput>,
     /// The question at the run's current position.
     question: Option<Question>,
     inquiry: Option<Inquiry>,
-    answer: Option<(Question, Blames)>,
+    /// The latest answer, which may be to an earlier question.
+    answer: Option<Answer>,
     reruns: BTreeMap<Variation, Rerun>,
 }
 
@@ -106,21 +141,22 @@ impl Attribution {
     /// Makes all the reruns at once, for a still picture.
     #[cfg(any(test, feature = "terminal"))]
     pub fn complete(session: &Session) -> Attribution {
-        const SLICE: u64 = 1_000;
+        const EVENTS_PER_STEP: u64 = 1_000;
         let mut attribution = Attribution::default();
         attribution.follow(&Assessment::of(session));
-        for _ in 0..EXPORT_EVENTS_MAX / SLICE {
-            attribution.work(session, SLICE);
+        for _ in 0..EXPORT_EVENTS_MAX / EVENTS_PER_STEP {
+            attribution.work(session, EVENTS_PER_STEP);
         }
         attribution
     }
 
-    /// Returns the mark of one fault, in the run that has the inputs `journal`.
-    pub fn of_fault(session: &Session, journal: &[TimedInput], fault: FaultId) -> Option<Blame> {
+    /// Returns the blame of one fault, in the run that has the given inputs.
+    pub fn of_fault(session: &Session, inputs: &[TimedInput], fault: FaultId) -> Option<Blame> {
         let run = Assessment::of(session);
-        let question = Question::about(&run, run.faults.iter().filter(|it| it.fault.id == fault))?;
+        let tested = run.faults.iter().filter(|assessed| assessed.fault.id == fault);
+        let question = Question::about(&run, tested)?;
         let mut attribution =
-            Attribution { journal: journal.to_vec(), question: Some(question), ..Self::default() };
+            Attribution { inputs: inputs.to_vec(), question: Some(question), ..Self::default() };
         while attribution.is_busy() {
             attribution.work(session, u64::MAX);
         }
@@ -130,94 +166,142 @@ impl Attribution {
     /// Takes note of the run's failures so far. Call this whenever the run has moved.
     pub fn follow(&mut self, run: &Assessment<'_>) {
         let session = run.session;
-        let is_known = |(scenario, seed): &(Scenario, u64)| {
-            scenario == session.scenario() && *seed == session.seed()
-        };
-        if !self.run.as_ref().is_some_and(is_known) {
-            let run = Some((session.scenario().clone(), session.seed()));
-            *self = Attribution { run, ..Attribution::default() };
-        }
-        let changed = first_difference(&self.journal, session.journal());
-        if changed.is_some() {
-            self.journal = session.journal().to_vec();
-        }
-        let is_outdated = |at: Instant| at > run.now || changed.is_some_and(|it| it <= at);
-        self.answer.take_if(|(question, _)| is_outdated(question.now));
-        self.inquiry.take_if(|inquiry| {
-            is_outdated(inquiry.question.now) || changed.is_some_and(|it| it <= inquiry.horizon)
+        let is_same_run = self.run.as_ref().is_some_and(|followed| {
+            followed.scenario == *session.scenario() && followed.seed == session.seed()
         });
+        if !is_same_run {
+            let followed =
+                FollowedRun { scenario: session.scenario().clone(), seed: session.seed() };
+            *self = Attribution { run: Some(followed), ..Attribution::default() };
+        }
+
+        let first_change = first_difference(&self.inputs, session.journal());
+        if first_change.is_some() {
+            self.inputs = session.journal().to_vec();
+        }
+
+        // Discard the work that a rewind or a change of the inputs has made invalid.
+        let has_changed_by = |at: Instant| first_change.is_some_and(|change| change <= at);
+        let is_outdated = |asked: &Question| asked.now > run.now || has_changed_by(asked.now);
+        if let Some(answer) = &self.answer
+            && is_outdated(&answer.question)
+        {
+            self.answer = None;
+        }
+        if let Some(inquiry) = &self.inquiry
+            && (is_outdated(&inquiry.question) || has_changed_by(inquiry.horizon))
+        {
+            self.inquiry = None;
+        }
+
         self.question = Question::of(run);
     }
 
+    /// Returns whether the current question has yet to be answered.
     pub fn is_busy(&self) -> bool {
-        self.question.is_some() && self.question.as_ref() != self.answer.as_ref().map(|it| &it.0)
+        let Some(question) = &self.question else { return false };
+        self.answer.as_ref().is_none_or(|answer| answer.question != *question)
+    }
+
+    /// Returns the blame of each fault. While the run plays, these are the results of a moment ago.
+    pub fn blames(&self) -> Blames {
+        let Some(question) = &self.question else { return Blames::new() };
+        match &self.answer {
+            Some(answer) if answer.approximates(question) => answer.blames.clone(),
+            _ => question.faults.iter().map(|fault| (fault.id, Blame::Pending)).collect(),
+        }
     }
 
     /// Simulates about `events_max` more events.
     pub fn work(&mut self, session: &Session, events_max: u64) {
-        let Some(mut inquiry) = self.inquiry.take().or_else(|| self.next_inquiry()) else { return };
-        let horizon = inquiry.horizon;
-        if let Some(variation) = inquiry.behind.last() {
-            let named = inquiry.named.as_ref().filter(|_| variation.keeps_targets());
-            let journal = named.unwrap_or(&self.journal);
-            let start = || Rerun::new(session, journal, variation);
-            let rerun = self.reruns.entry(variation.clone()).or_insert_with(start);
-            rerun.advance(horizon, events_max);
-            inquiry.behind.pop_if(|_| rerun.has_reached(horizon));
-        } else if let Some(journal) = &inquiry.named {
-            let ledger = |it: &Variation| self.reruns.get(it).map(|rerun| &rerun.ledger);
-            match (Judge { question: &inquiry.question, horizon, journal, ledger: &ledger })
-                .blames()
-            {
-                Ok(blames) => return self.answer = Some((inquiry.question, blames)),
-                Err(needed) => inquiry.behind.push(needed),
+        if self.inquiry.is_none() && self.is_busy() {
+            self.inquiry = self.start_inquiry();
+        }
+        let Some(mut inquiry) = self.inquiry.take() else { return };
+
+        // Take one step: advance a rerun that is behind, or else compare the reruns (stage 3). If
+        // the inputs are not resolved yet, stage 1 has just ended, so start stage 2.
+        if !inquiry.unfinished.is_empty() {
+            self.advance_rerun(&mut inquiry, session, events_max);
+        } else if let Some(inputs) = &inquiry.resolved_inputs {
+            let evaluator = Evaluator {
+                question: &inquiry.question,
+                horizon: inquiry.horizon,
+                inputs,
+                reruns: &self.reruns,
+            };
+            match evaluator.blames() {
+                Ok(blames) => {
+                    self.answer = Some(Answer { question: inquiry.question, blames });
+                    return;
+                }
+                Err(needed) => inquiry.unfinished.push(needed),
             }
         } else {
-            self.prepare_omissions(&mut inquiry);
+            self.queue_earlier_reruns(&mut inquiry);
         }
         self.inquiry = Some(inquiry);
     }
 
-    fn next_inquiry(&mut self) -> Option<Inquiry> {
-        let question = self.question.clone().filter(|_| self.is_busy())?;
+    /// Starts to answer the current question, with the unchanged rerun.
+    fn start_inquiry(&mut self) -> Option<Inquiry> {
+        let question = self.question.clone()?;
         let unchanged = Variation::default();
-        self.reruns
-            .retain(|it, rerun| *it != unchanged || rerun.adopt(&self.journal, it, question.now));
-        Some(Inquiry { horizon: question.now, question, named: None, behind: vec![unchanged] })
-    }
-
-    /// Aims the faults at the nodes that they hit in the run, and lists the reruns that still apply.
-    fn prepare_omissions(&mut self, inquiry: &mut Inquiry) {
-        let (question, unchanged) = (&inquiry.question, Variation::default());
-        let applied = self.reruns[&unchanged].applied.iter().filter(|it| it.at <= question.now);
-        let named = name_targets(&self.journal, &applied.collect::<Vec<_>>());
-        // What a later input does is no part of the question.
-        let later = self.journal.iter().filter(|it| it.at > question.now);
-        let horizon = comparison::horizon(question, &self.reruns[&unchanged].ledger);
-        let horizon = later.map(|it| Instant(it.at.0 - 1)).fold(horizon, Instant::min);
-        let is_tested = |fault: &FaultId| question.faults.iter().any(|it| it.0 == *fault);
-        self.reruns.retain(|it, rerun| {
-            let is_wanted = it.omitted == question.all_faults
-                || it.omitted.len() == 1 && it.omitted.iter().all(is_tested);
-            let journal = if it.keeps_targets() { &named } else { &self.journal };
-            (*it == unchanged || is_wanted) && rerun.adopt(journal, it, horizon)
-        });
-        inquiry.behind = self.reruns.keys().cloned().collect();
-        (inquiry.named, inquiry.horizon) = (Some(named), horizon);
-    }
-
-    /// Returns the marks. While the run plays, they are those of a moment ago.
-    pub fn blames(&self) -> Blames {
-        let Some(question) = &self.question else { return Blames::new() };
-        match &self.answer {
-            Some((answered, blames))
-                if question.effects == answered.effects
-                    && question.errors == answered.errors
-                    && question.now.since(answered.now) <= LAG_MAX =>
-            {
-                blames.clone()
+        if let Some(rerun) = self.reruns.get_mut(&unchanged) {
+            let is_reusable = rerun.update_inputs(&self.inputs, &unchanged, question.now);
+            if !is_reusable {
+                self.reruns.remove(&unchanged);
             }
-            _ => question.faults.iter().map(|(fault, _)| (*fault, Blame::Pending)).collect(),
         }
+        let horizon = question.now;
+        Some(Inquiry { question, resolved_inputs: None, horizon, unfinished: vec![unchanged] })
+    }
+
+    /// Advances the last of the unfinished reruns, and starts it first if necessary.
+    fn advance_rerun(&mut self, inquiry: &mut Inquiry, session: &Session, events_max: u64) {
+        let Some(variation) = inquiry.unfinished.last() else { return };
+        let inputs = match &inquiry.resolved_inputs {
+            Some(resolved) if variation.keeps_targets() => resolved,
+            _ => &self.inputs,
+        };
+        let rerun = self
+            .reruns
+            .entry(variation.clone())
+            .or_insert_with(|| Rerun::new(session, inputs, variation));
+        rerun.advance(inquiry.horizon, events_max);
+        if rerun.has_reached(inquiry.horizon) {
+            inquiry.unfinished.pop();
+        }
+    }
+
+    /// Resolves the faults' targets and sets the horizon, now that the unchanged rerun has caught
+    /// up. Queues the earlier reruns that still apply, and discards the others.
+    fn queue_earlier_reruns(&mut self, inquiry: &mut Inquiry) {
+        let question = &inquiry.question;
+        let unchanged = &self.reruns[&Variation::default()];
+        let applied: Vec<_> =
+            unchanged.applied.iter().filter(|record| record.at <= question.now).collect();
+        let resolved = name_targets(&self.inputs, &applied);
+
+        // Stop just before any later input, because its effects are no part of the question.
+        let mut horizon = comparison::horizon(question, &unchanged.ledger);
+        for later in self.inputs.iter().filter(|input| input.at > question.now) {
+            horizon = horizon.min(Instant(later.at.0 - 1));
+        }
+
+        for (variation, rerun) in &mut self.reruns {
+            if !question.needs_rerun_without(&variation.omitted) && !variation.is_unchanged() {
+                continue;
+            }
+            let inputs = if variation.keeps_targets() { &resolved } else { &self.inputs };
+            let is_reusable = rerun.update_inputs(inputs, variation, horizon);
+            if is_reusable {
+                inquiry.unfinished.push(variation.clone());
+            }
+        }
+        self.reruns.retain(|variation, _| inquiry.unfinished.contains(variation));
+
+        inquiry.resolved_inputs = Some(resolved);
+        inquiry.horizon = horizon;
     }
 }

@@ -1,8 +1,13 @@
-//! What is asked about a run at one moment: which fault caused which of the failures in its lanes?
+//! The question that attribution asks about a run at one moment: which fault caused which failure?
+//!
+//! The failures are those in the UI's chart, which has one *lane* (row) for each kind of failure.
+//!
+//! An `Assessment` supplies the chart's data. A `Question` keeps only what reruns can measure: the
+//! *effects* to explain, the faults to test, and the periods in which to compare them.
 
 use std::collections::BTreeSet;
 
-use super::ledger::Fate;
+use super::ledger::RequestHarm;
 use crate::lab::assessment::{AssessedFault, Assessment, Bar, Failure, FailureKind, properties};
 use crate::oracles::Severity;
 use crate::oracles::display_names::FailureClass;
@@ -11,23 +16,34 @@ use crate::sim::{FaultId, Instant};
 /// The number of faults that are tested. They are the newest.
 const FAULTS_MAX: usize = 10;
 
-/// A lane of failures, or a violated invariant.
+/// A kind of failure, or a violated invariant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Effect {
     /// A violation of this safety property.
     Unsafe(&'static str),
-    Requests(Fate),
+    /// Requests that suffered this kind of harm.
+    Requests(RequestHarm),
     /// A violation of any other property.
     Violation(&'static str),
 }
 
 impl Effect {
     pub(super) const fn is_unsafe(self) -> bool {
-        matches!(self, Effect::Unsafe(_) | Effect::Requests(Fate::Corrupt | Fate::Stale))
+        matches!(
+            self,
+            Effect::Unsafe(_) | Effect::Requests(RequestHarm::Corrupt | RequestHarm::Stale)
+        )
     }
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct TestedFault {
+    pub id: FaultId,
+    /// The period from the fault's injection until it was healed.
+    pub active: Bar,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Question {
     pub now: Instant,
     /// Most serious first.
@@ -35,35 +51,16 @@ pub(super) struct Question {
     /// The properties of the errors that oracles have found.
     pub errors: BTreeSet<&'static str>,
     /// Whether the lanes also show a failure that reruns do not measure.
-    pub is_partial: bool,
+    pub has_unmeasured_failure: bool,
     /// Whether the lanes count overdue requests as slow.
-    pub is_waiting_slow: bool,
-    /// The faults to test, each with the period from its injection until it was healed.
-    pub faults: Vec<(FaultId, Bar)>,
+    pub counts_overdue_as_slow: bool,
+    pub faults: Vec<TestedFault>,
     /// Every fault so far. A latent one can take the place of one that a rerun omits.
     pub all_faults: BTreeSet<FaultId>,
-    /// The times at which faults began or ended, and zero. Harm is compared between each two, so that
-    /// a large failure does not hide a small one at another time.
+    /// Time zero, and the times at which faults began or ended, in order. Harm is compared in each
+    /// period between two of these, so that a large failure does not hide a small one at another
+    /// time.
     pub changes: Vec<Instant>,
-}
-
-/// Lists the effects in a lane. There are none if reruns do not measure it.
-fn effects(run: &Assessment<'_>, failure: &Failure<'_>) -> Vec<Effect> {
-    let counts = run.counts_since(Instant::ZERO);
-    vec![match &failure.kind {
-        FailureKind::Violation(it) if properties::is_bad_read(it) && counts.wrong() > 0 => {
-            let reads = [(Fate::Corrupt, counts.wrong_reads), (Fate::Stale, counts.stale_reads)];
-            return reads.iter().filter(|it| it.1 > 0).map(|it| Effect::Requests(it.0)).collect();
-        }
-        FailureKind::Violation(it) if it.is_safety() => Effect::Unsafe(it.property),
-        FailureKind::Violation(it) => Effect::Violation(it.property),
-        FailureKind::Stall(it) => Effect::Violation(it.property),
-        FailureKind::ForgedReads => Effect::Requests(Fate::Corrupt),
-        FailureKind::Failed => Effect::Requests(Fate::Failed),
-        FailureKind::Degraded(FailureClass::Value) => Effect::Requests(Fate::Partial),
-        FailureKind::Slow | FailureKind::Degraded(_) => Effect::Requests(Fate::Slow),
-        FailureKind::MissedSlo(_) => return Vec::new(),
-    }]
 }
 
 impl Question {
@@ -77,25 +74,41 @@ impl Question {
         run: &Assessment<'_>,
         faults: impl Iterator<Item = &'a AssessedFault>,
     ) -> Option<Question> {
-        let lanes = run.failure_lanes();
-        let failures: Vec<_> = lanes.iter().map(|lane| effects(run, &lane.what)).collect();
-        let breaches = run.all_findings().filter(|it| it.grade == Severity::Breach);
-        let breaches = breaches.map(|it| Effect::Unsafe(it.property));
-        let acted = faults.filter(|it| it.activated.is_some()).take(FAULTS_MAX);
-        let period = |start, end: Option<Instant>| Bar { start, end: end.unwrap_or(run.now) };
-        let changes = run.faults.iter().flat_map(|it| [Some(it.onset), it.healed]).flatten();
+        let mut effects = BTreeSet::new();
+        let mut has_unmeasured_failure = false;
+        for lane in &run.failure_lanes() {
+            let measured = measurable_effects(run, &lane.subject);
+            has_unmeasured_failure |= measured.is_empty();
+            effects.extend(measured);
+        }
+        // Also explain each broken safety invariant (a breach), whether or not it has a lane.
+        let breaches = run.all_findings().filter(|finding| finding.grade == Severity::Breach);
+        effects.extend(breaches.map(|finding| Effect::Unsafe(finding.property)));
+
+        let tested: Vec<TestedFault> = faults
+            .filter(|assessed| assessed.activated.is_some())
+            .take(FAULTS_MAX)
+            .map(|assessed| TestedFault {
+                id: assessed.fault.id,
+                active: Bar { start: assessed.fault.at, end: assessed.healed.unwrap_or(run.now) },
+            })
+            .collect();
+        if effects.is_empty() || tested.is_empty() {
+            return None;
+        }
+
         let errors = run.all_findings().filter(|finding| run.is_error(finding));
-        let question = Question {
-            errors: errors.map(|finding| finding.property).collect(),
+        Some(Question {
             now: run.now,
-            all_faults: run.faults.iter().map(|it| it.fault.id).collect(),
-            is_partial: failures.iter().any(Vec::is_empty),
-            effects: failures.into_iter().flatten().chain(breaches).collect(),
-            is_waiting_slow: run.overdue_period().is_some() || run.current.requests.slo.is_none(),
-            faults: acted.map(|it| (it.fault.id, period(it.fault.at, it.healed))).collect(),
-            changes: Vec::from_iter(changes.chain([Instant::ZERO]).collect::<BTreeSet<_>>()),
-        };
-        (!question.effects.is_empty() && !question.faults.is_empty()).then_some(question)
+            effects,
+            errors: errors.map(|finding| finding.property).collect(),
+            has_unmeasured_failure,
+            counts_overdue_as_slow: run.overdue_period().is_some()
+                || run.current.requests.slo.is_none(),
+            faults: tested,
+            all_faults: run.faults.iter().map(|assessed| assessed.fault.id).collect(),
+            changes: change_times(run),
+        })
     }
 
     /// Lists the periods between the changes.
@@ -103,4 +116,51 @@ impl Question {
         let ends = self.changes[1..].iter().copied().chain([self.now]);
         self.changes.iter().zip(ends).map(|(start, end)| Bar { start: *start, end })
     }
+
+    /// Returns whether `omitted` holds all faults, or just one of the tested faults.
+    pub fn needs_rerun_without(&self, omitted: &BTreeSet<FaultId>) -> bool {
+        let is_one_tested_fault =
+            omitted.len() == 1 && self.faults.iter().any(|fault| omitted.contains(&fault.id));
+        is_one_tested_fault || *omitted == self.all_faults
+    }
+}
+
+/// Lists the effects in the lane of `failure`. There are none if reruns do not measure it.
+fn measurable_effects(run: &Assessment<'_>, failure: &Failure<'_>) -> Vec<Effect> {
+    let counts = run.counts_since(Instant::ZERO);
+    let effect = match &failure.kind {
+        // If bad reads violate a property, count the reads, which is finer than one violation.
+        FailureKind::Violation(finding)
+            if properties::is_bad_read(finding) && counts.wrong() > 0 =>
+        {
+            let mut effects = Vec::new();
+            if counts.wrong_reads > 0 {
+                effects.push(Effect::Requests(RequestHarm::Corrupt));
+            }
+            if counts.stale_reads > 0 {
+                effects.push(Effect::Requests(RequestHarm::Stale));
+            }
+            return effects;
+        }
+        FailureKind::Violation(finding) if finding.is_safety() => Effect::Unsafe(finding.property),
+        FailureKind::Violation(finding) => Effect::Violation(finding.property),
+        FailureKind::Stall(stall) => Effect::Violation(stall.property),
+        FailureKind::ForgedReads => Effect::Requests(RequestHarm::Corrupt),
+        FailureKind::Failed => Effect::Requests(RequestHarm::Failed),
+        // A response with a degraded value is incomplete.
+        FailureKind::Degraded(FailureClass::Value) => Effect::Requests(RequestHarm::Partial),
+        FailureKind::Slow | FailureKind::Degraded(_) => Effect::Requests(RequestHarm::Slow),
+        FailureKind::MissedSlo(_) => return Vec::new(),
+    };
+    vec![effect]
+}
+
+/// Lists time zero, and the times at which faults began or ended, in order.
+fn change_times(run: &Assessment<'_>) -> Vec<Instant> {
+    let mut times = BTreeSet::from([Instant::ZERO]);
+    for fault in &run.faults {
+        times.insert(fault.onset);
+        times.extend(fault.healed);
+    }
+    times.into_iter().collect()
 }

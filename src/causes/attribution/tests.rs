@@ -80,13 +80,13 @@ fn compared(session: &Session, fault: FaultId) -> ComparisonRun {
     other
 }
 
-fn amounts(session: &Session) -> [(Fate, u64); 4] {
+fn amounts(session: &Session) -> [(RequestHarm, u64); 4] {
     let counts = session.requests().counts(Instant::ZERO, session.next_record());
     [
-        (Fate::Corrupt, counts.wrong_reads),
-        (Fate::Stale, counts.stale_reads),
-        (Fate::Failed, counts.failed()),
-        (Fate::Slow, counts.slow),
+        (RequestHarm::Corrupt, counts.wrong_reads),
+        (RequestHarm::Stale, counts.stale_reads),
+        (RequestHarm::Failed, counts.failed()),
+        (RequestHarm::Slow, counts.slow),
     ]
     .map(|(fate, count)| (fate, count.into()))
 }
@@ -94,10 +94,11 @@ fn amounts(session: &Session) -> [(Fate, u64); 4] {
 /// Returns whether a share is the difference between the lanes of two runs, or a lower bound of it.
 fn agrees(share: Share, runs: [&Session; 2]) -> bool {
     let [with, without] = runs.map(|run| match share.effect {
-        Effect::Requests(Fate::Slow) => Some(Assessment::of(run).slow_requests().into()),
+        Effect::Requests(RequestHarm::Slow) => Some(Assessment::of(run).slow_requests().into()),
         effect => amounts(run).iter().find(|it| Effect::Requests(it.0) == effect).map(|it| it.1),
     });
-    (1..=share.drop).contains(&share.sure) && with == without.map(|it| it + share.drop)
+    (1..=share.reduction).contains(&share.confirmed_reduction)
+        && with == without.map(|it| it + share.reduction)
 }
 
 fn describe(session: &Session) -> String {
@@ -166,11 +167,11 @@ fn the_run_without_a_fault_has_the_harm_that_its_mark_says() {
                     let effects = blame.shares();
                     // Slow requests are counted while they are still waiting, too.
                     let mut ended = both.filter(|((fate, with), (_, without))| {
-                        *fate != Fate::Slow && without * 2 + 4 < *with
+                        *fate != RequestHarm::Slow && without * 2 + 4 < *with
                     });
                     let is_stated = |((fate, with), (_, without))| {
                         let stated = effects.iter().find(|it| it.effect == Effect::Requests(fate));
-                        stated.is_none_or(|it| it.sure == with - without)
+                        stated.is_none_or(|it| it.confirmed_reduction == with - without)
                     };
                     // A mark leaves out the periods whose drop does not hold with other seeds.
                     let is_whole = ended.all(is_stated);
@@ -238,7 +239,7 @@ fn a_small_failure_is_blamed_beside_a_large_one() {
         panic!("the crash makes requests slow")
     };
     assert!(
-        matches!(effects[..], [Share { effect: Effect::Requests(Fate::Slow), .. }]),
+        matches!(effects[..], [Share { effect: Effect::Requests(RequestHarm::Slow), .. }]),
         "{effects:?}"
     );
     // The corrupt reads take the place of stale ones, so the number of wrong reads stays the same.
@@ -365,7 +366,7 @@ fn a_long_queue_keeps_its_period_after_it_has_drained() {
         long.extend((session.scene().nodes[1].inbox > 8).then(|| session.clock()));
     }
     let lanes = Assessment::of(&session).error_lanes();
-    let lane = lanes.iter().find(|it| matches!(it.what.kind, ErrorKind::Backlog { .. }));
+    let lane = lanes.iter().find(|it| matches!(it.subject.kind, ErrorKind::Backlog { .. }));
     let bar = lane.expect("a lane").bars[0];
     for (drawn, seen) in [(bar.start, long[0]), (bar.end, long[long.len() - 1])] {
         assert!(drawn.0.abs_diff(seen.0) < 150_000, "{drawn}, {seen}");
@@ -391,7 +392,7 @@ fn a_fault_that_only_decides_an_election_is_no_cause() {
     assert_eq!(blames[&FaultId(1)], Blame::ChangedLeader);
     // The partition is to blame for the failover, but not for what the new primary drops.
     let share = blames[&FaultId(2)].shares()[0];
-    assert!(share.sure * 2 < share.drop, "{share:?}");
+    assert!(share.confirmed_reduction * 2 < share.reduction, "{share:?}");
     let causes: Vec<_> = chains(&session).into_iter().map(|it| it.2).collect();
     assert_eq!(causes, [[FaultId(2)], [FaultId(3)]]);
 
@@ -409,7 +410,10 @@ fn a_fault_that_only_decides_an_election_is_no_cause() {
     wait(&mut session, 3_500);
     let blames = Attribution::complete(&session).blames();
     let worst = blames.values().map(|it| it.shares()[0].effect);
-    assert!(worst.eq([Fate::Slow, Fate::Slow, Fate::Failed].map(Effect::Requests)), "{blames:?}");
+    assert!(
+        worst.eq([RequestHarm::Slow, RequestHarm::Slow, RequestHarm::Failed].map(Effect::Requests)),
+        "{blames:?}"
+    );
 }
 
 #[test]
@@ -482,6 +486,9 @@ fn a_fault_whose_harm_would_only_come_later_gets_no_count() {
         wait(&mut session, 10_000);
         let slow = u64::from(Assessment::of(&session).slow_requests());
         let blame = &Attribution::complete(&session).blames()[&FaultId(1)];
-        assert!(blame.shares().iter().all(|share| share.drop * 3 >= slow), "{blame:?} of {slow}");
+        assert!(
+            blame.shares().iter().all(|share| share.reduction * 3 >= slow),
+            "{blame:?} of {slow}"
+        );
     }
 }

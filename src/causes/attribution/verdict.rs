@@ -1,9 +1,21 @@
-//! Decides each fault's mark from the reruns without it.
+//! Decides what each fault is to blame for, from the reruns without it.
+//!
+//! A fault caused an effect, such as failed requests, if the effect *drops* in the rerun without the
+//! fault. With several faults, that can be a coincidence. A drop is *sure* only if it also holds a
+//! little later, when the other faults follow a change of leader, and with other seeds. Each period
+//! between two changes of the faults is tested separately.
+//!
+//! `compare` returns a list of `Amounts` (the effect in the run and in a rerun), with one entry per
+//! period and a last one for the whole run. The `is_sure` lists have the same layout. They start
+//! with the drops in the plain rerun, and each further rerun can only clear entries.
 
-use super::comparison::{Amounts, compare};
-use super::ledger::{Fate, Ledger};
+use std::collections::BTreeMap;
+use std::iter::zip;
+
+use super::comparison::{Amounts, Ledgers, compare};
+use super::ledger::{Ledger, RequestHarm};
 use super::question::{Effect, Question};
-use super::rerun::Variation;
+use super::rerun::{Rerun, Variation};
 use super::{Blame, Blames, Share};
 use crate::causes::analysis::blame_faults::{NOISE_TOLERANCE, is_tail};
 use crate::causes::counterfactual::leader_swap::LeaderSwap;
@@ -14,131 +26,91 @@ use crate::sim::{FaultId, Instant, TimedInput};
 /// can change the harm of another one merely by shifting its timing.
 const OTHER_SEEDS: u64 = 2;
 
-/// The reruns that have reached the horizon. Each method fails with one that has not.
-pub(super) struct Judge<'a> {
+/// Answers a question from the reruns so far. A method that needs a rerun that has not been made
+/// returns it as `Err`.
+pub(super) struct Evaluator<'a> {
     pub question: &'a Question,
     /// The time at which a drop must still hold.
     pub horizon: Instant,
-    /// The inputs, with every fault aimed at nodes.
-    pub journal: &'a [TimedInput],
-    pub ledger: &'a dyn Fn(&Variation) -> Option<&'a Ledger>,
+    /// The run's inputs, with targets such as "the leader" replaced by nodes.
+    pub inputs: &'a [TimedInput],
+    /// The reruns, all of which have reached the horizon.
+    pub reruns: &'a BTreeMap<Variation, Rerun>,
 }
 
-impl Judge<'_> {
-    /// Returns the ledgers of the run and of a rerun.
-    fn ledgers(&self, variation: Variation) -> Result<[&Ledger; 2], Variation> {
-        let ledger = |variation| (self.ledger)(&variation).ok_or(variation);
-        Ok([ledger(Variation::default())?, ledger(variation)?])
+impl Evaluator<'_> {
+    /// Returns the blame of each tested fault.
+    pub fn blames(&self) -> Result<Blames, Variation> {
+        let measures_all_failures = self.measures_all_failures()?;
+        let overdetermined = self.overdetermined_periods()?;
+
+        let mut blames = Blames::new();
+        for fault in &self.question.faults {
+            let is_active_in =
+                |period: &Bar| fault.active.start < period.end && period.start < fault.active.end;
+            let blame = match self.blame_for_failures(fault.id)? {
+                Blame::NotACause if overdetermined.iter().any(is_active_in) => Blame::NotNeeded,
+                // Give no verdict, since the fault may have caused a failure that reruns miss.
+                Blame::NotACause if !measures_all_failures => continue,
+                Blame::NotACause => self.blame_for_errors(fault.id)?,
+                blame => blame,
+            };
+            blames.insert(fault.id, blame);
+        }
+        Ok(blames)
     }
 
-    fn compare(&self, effect: Effect, variation: Variation) -> Result<Vec<Amounts>, Variation> {
-        Ok(compare(self.question, effect, self.ledgers(variation)?))
+    /// Returns whether the unchanged rerun has every failure that the UI shows.
+    fn measures_all_failures(&self) -> Result<bool, Variation> {
+        let mut measures_all = !self.question.has_unmeasured_failure;
+        for &effect in &self.question.effects {
+            let periods = self.compare(effect, Variation::default())?;
+            measures_all &= periods.iter().any(|amounts| amounts.run > 0);
+        }
+        Ok(measures_all)
     }
 
-    fn without(&self, effect: Effect, fault: FaultId) -> Result<Vec<Amounts>, Variation> {
-        self.compare(effect, Variation::without([fault]))
-    }
+    /// Lists the periods whose harm needs some fault, but no particular one.
+    fn overdetermined_periods(&self) -> Result<Vec<Bar>, Variation> {
+        let mut overdetermined = Vec::new();
+        for &effect in &self.question.effects {
+            let mut without_each_fault = Vec::new();
+            for fault in &self.question.faults {
+                without_each_fault.push(self.compare(effect, Variation::without([fault.id]))?);
+            }
 
-    /// Clears `is_sure` for each period that has no drop in one of the reruns. Returns whether any
-    /// period is left.
-    fn confirm(
-        &self,
-        effect: Effect,
-        is_sure: &mut [bool],
-        variations: impl IntoIterator<Item = Variation>,
-    ) -> Result<bool, Variation> {
-        let later = Question { now: self.horizon, ..self.question.clone() };
-        for variation in variations {
-            if is_sure.contains(&true) {
-                let is_swapped = variation.swap.is_some();
-                let may_be_tail = is_swapped && effect == Effect::Requests(Fate::Failed);
-                let runs = self.ledgers(variation)?;
-                let [own, slow] =
-                    [effect, Effect::Requests(Fate::Slow)].map(|it| compare(&later, it, runs));
-                for ((is_sure, own), slow) in is_sure.iter_mut().zip(own).zip(slow) {
-                    let is_tail = may_be_tail && is_tail(own.run, slow.run);
-                    let has_dropped =
-                        own.has_dropped() && !(is_swapped && effect.is_unsafe() && own.rerun > 0);
-                    *is_sure &= has_dropped && (!is_tail || slow.has_dropped());
+            // Find the periods whose harm survives the omission of each fault alone, but not of all
+            // faults together.
+            let noise = if matches!(effect, Effect::Requests(_)) { NOISE_TOLERANCE } else { 0 };
+            let persists = |amounts: Amounts| amounts.run > noise && !amounts.has_dropped();
+            for (index, period) in self.question.periods().enumerate() {
+                if !without_each_fault.iter().all(|periods| persists(periods[index])) {
+                    continue;
+                }
+                let without_faults = Variation::without(self.question.all_faults.clone());
+                if self.compare(effect, without_faults)?[index].is_better() {
+                    overdetermined.push(period);
                 }
             }
         }
-        Ok(is_sure.contains(&true))
+        Ok(overdetermined)
     }
 
-    /// Returns the fault's mark as if `effect` were the only one.
-    fn blame_for(&self, effect: Effect, fault: FaultId) -> Result<Blame, Variation> {
-        let plain = || Variation::without([fault]);
-        let (runs, now) = (self.ledgers(plain())?, self.question.now);
-        let mut amounts = compare(self.question, effect, runs);
-        let mut is_sure: Vec<bool> = amounts.iter().map(|it| it.is_better()).collect();
-        if self.question.all_faults.len() > 1 && self.confirm(effect, &mut is_sure, [plain()])? {
-            for swap in LeaderSwap::all(self.journal, fault, runs.map(|it| &it.leaders), now) {
-                let mut held = vec![false; is_sure.len()];
-                for swap in swap.repeated().take(if effect.is_unsafe() { usize::MAX } else { 1 }) {
-                    let mut open: Vec<bool> =
-                        is_sure.iter().zip(&held).map(|(sure, held)| *sure && !held).collect();
-                    self.confirm(effect, &mut open, [Variation { swap: Some(swap), ..plain() }])?;
-                    held.iter_mut().zip(open).for_each(|(held, holds)| *held |= holds);
-                }
-                is_sure = held;
-            }
-            if !is_sure.contains(&true) {
-                return Ok(Blame::ChangedLeader);
-            }
-            let reseeded = (1..=OTHER_SEEDS).map(|it| Variation { seed: Some(it), ..plain() });
-            self.confirm(effect, &mut is_sure, reseeded)?;
-        }
-        let is_needed = amounts.iter().zip(&is_sure).any(|(it, is_sure)| *is_sure && it.rerun == 0);
-        let (whole, is_whole_sure) =
-            (amounts.pop().unwrap_or_default(), is_sure.pop() == Some(true));
-        let periods = || amounts.iter().zip(&is_sure);
-        let sure: u64 = periods().filter(|(_, is_sure)| **is_sure).map(|(it, _)| it.drop()).sum();
-        let is_doubtful = |(it, is_sure): (&Amounts, &bool)| {
-            !is_sure && it.drop() > NOISE_TOLERANCE && (it.has_dropped() || it.drop() * 4 >= it.run)
-        };
-        let has_doubt = periods().any(is_doubtful);
-        if sure == 0 && !is_whole_sure {
-            return Ok(if has_doubt || whole.has_dropped() {
-                Blame::Unclear
-            } else {
-                Blame::NotACause
-            });
-        }
-        let drop = match effect {
-            Effect::Requests(fate) => {
-                runs[0].shown(fate, now).saturating_sub(runs[1].shown(fate, now))
-            }
-            Effect::Unsafe(_) | Effect::Violation(_) => 1,
-        };
-        let share =
-            Share { effect, drop, sure: if has_doubt && sure > 0 { sure.min(drop) } else { drop } };
-        Ok(match effect {
-            _ if drop == 0 => Blame::Mixed,
-            // Most of the harm only moves to another period, so the difference is not its size.
-            Effect::Requests(Fate::Failed | Fate::Partial | Fate::Slow)
-                if drop * 2 < sure && !whole.has_dropped() =>
-            {
-                Blame::Mixed
-            }
-            // One wrong read violates safety, so the explanation blames only what all of them need.
-            Effect::Requests(Fate::Corrupt | Fate::Stale) if !is_needed => Blame::Worsened(share),
-            _ => Blame::Caused(vec![share]),
-        })
-    }
-
-    fn blame(&self, fault: FaultId) -> Result<Blame, Variation> {
-        let (mut caused, mut otherwise) = (Vec::new(), Blame::NotACause);
+    /// Combines the fault's blames for all effects.
+    fn blame_for_failures(&self, fault: FaultId) -> Result<Blame, Variation> {
+        let mut caused = Vec::new();
+        let mut strongest_other = Blame::NotACause;
         for &effect in &self.question.effects {
             match self.blame_for(effect, fault)? {
                 Blame::Caused(shares) => caused.extend(shares),
-                other => otherwise = otherwise.min(other),
+                // `Blame` sorts the strongest first.
+                other => strongest_other = strongest_other.min(other),
             }
         }
-        Ok(if caused.is_empty() { otherwise } else { Blame::Caused(caused) })
+        Ok(if caused.is_empty() { strongest_other } else { Blame::Caused(caused) })
     }
 
-    /// Returns the mark of a fault that has caused no failure.
+    /// Returns the blame of a fault that has caused no failure.
     fn blame_for_errors(&self, fault: FaultId) -> Result<Blame, Variation> {
         for &property in &self.question.errors {
             if let Blame::Caused(_) = self.blame_for(Effect::Violation(property), fault)? {
@@ -148,49 +120,171 @@ impl Judge<'_> {
         Ok(Blame::NotACause)
     }
 
-    /// Lists the periods whose harm needs some fault, but no particular one.
-    fn overdetermined(&self) -> Result<Vec<Bar>, Variation> {
-        let mut found = Vec::new();
-        for &effect in &self.question.effects {
-            let singles =
-                self.question.faults.iter().map(|(fault, _)| self.without(effect, *fault));
-            let singles = singles.collect::<Result<Vec<_>, _>>()?;
-            let least = if matches!(effect, Effect::Requests(_)) { NOISE_TOLERANCE } else { 0 };
-            for (index, period) in self.question.periods().enumerate() {
-                let is_open = |it: &Vec<Amounts>| it[index].run > least && !it[index].has_dropped();
-                if singles.iter().all(is_open) {
-                    let variation = Variation::without(self.question.all_faults.clone());
-                    found.extend(
-                        self.compare(effect, variation)?[index].is_better().then_some(period),
-                    );
-                }
+    /// Returns the fault's blame as if `effect` were the only one.
+    fn blame_for(&self, effect: Effect, fault: FaultId) -> Result<Blame, Variation> {
+        let ledgers = self.ledgers(Variation::without([fault]))?;
+        let periods = compare(self.question, effect, ledgers);
+        // Whether the drop is sure, for each entry of `periods`.
+        let mut is_sure: Vec<bool> = periods.iter().map(|amounts| amounts.is_better()).collect();
+
+        // A single fault cannot shift the timing or the target of another, so skip the checks.
+        if self.question.all_faults.len() <= 1 {
+            return Ok(self.classify(effect, ledgers, periods, is_sure));
+        }
+
+        // Check that the drops still hold a little later, at the horizon.
+        self.confirm(effect, &mut is_sure, Variation::without([fault]))?;
+        if !is_sure.contains(&true) {
+            return Ok(self.classify(effect, ledgers, periods, is_sure));
+        }
+
+        // Check that they hold when the other faults move to the rerun's leader.
+        let Ledgers { run, rerun } = ledgers;
+        let now = self.question.now;
+        for swap in LeaderSwap::all(self.inputs, fault, &run.leaders, &rerun.leaders, now) {
+            is_sure = self.confirm_with_swap(effect, fault, &swap, &is_sure)?;
+        }
+        if !is_sure.contains(&true) {
+            return Ok(Blame::ChangedLeader);
+        }
+
+        // Check that they hold with other seeds.
+        for seed in 1..=OTHER_SEEDS {
+            let reseeded = Variation { seed: Some(seed), ..Variation::without([fault]) };
+            self.confirm(effect, &mut is_sure, reseeded)?;
+        }
+        Ok(self.classify(effect, ledgers, periods, is_sure))
+    }
+
+    /// Clears `is_sure` for each period in which the rerun has no drop, counted up to the horizon.
+    fn confirm(
+        &self,
+        effect: Effect,
+        is_sure: &mut [bool],
+        variation: Variation,
+    ) -> Result<(), Variation> {
+        if !is_sure.contains(&true) {
+            return Ok(());
+        }
+        let is_swapped = variation.swap.is_some();
+        let ledgers = self.ledgers(variation)?;
+        let at_horizon = Question { now: self.horizon, ..self.question.clone() };
+        let periods = compare(&at_horizon, effect, ledgers);
+        let slow_periods = compare(&at_horizon, Effect::Requests(RequestHarm::Slow), ledgers);
+
+        for (index, (amounts, slow)) in zip(periods, slow_periods).enumerate() {
+            // After a swap, a safety violation has to disappear, not just become rarer.
+            let is_still_unsafe = effect.is_unsafe() && amounts.rerun > 0;
+            // A few failures among many slow requests can disappear by chance on another node, so
+            // the slow requests must drop too.
+            let is_chance = effect == Effect::Requests(RequestHarm::Failed)
+                && is_tail(amounts.run, slow.run)
+                && !slow.has_dropped();
+            if !amounts.has_dropped() || (is_swapped && (is_still_unsafe || is_chance)) {
+                is_sure[index] = false;
             }
         }
-        Ok(found)
+        Ok(())
     }
 
-    /// Returns whether the unchanged rerun has every failure that the lanes show.
-    fn measures_all(&self) -> Result<bool, Variation> {
-        let mut measures_all = !self.question.is_partial;
-        for &effect in &self.question.effects {
-            measures_all &= self.compare(effect, Variation::default())?.iter().any(|it| it.run > 0);
+    /// Returns which of the sure drops also hold after `swap`. A safety violation is tried with
+    /// several seeds, and its drop has to hold with only one of them.
+    fn confirm_with_swap(
+        &self,
+        effect: Effect,
+        fault: FaultId,
+        swap: &LeaderSwap,
+        is_sure: &[bool],
+    ) -> Result<Vec<bool>, Variation> {
+        let seeds_max = if effect.is_unsafe() { usize::MAX } else { 1 };
+        let mut has_held = vec![false; is_sure.len()];
+        for seeded_swap in swap.with_each_seed().take(seeds_max) {
+            // Test only the drops that have not held with an earlier seed.
+            let mut holds: Vec<bool> =
+                zip(is_sure, &has_held).map(|(is_sure, has_held)| *is_sure && !has_held).collect();
+            let swapped = Variation { swap: Some(seeded_swap), ..Variation::without([fault]) };
+            self.confirm(effect, &mut holds, swapped)?;
+            for (has_held, holds) in zip(&mut has_held, holds) {
+                *has_held |= holds;
+            }
         }
-        Ok(measures_all)
+        Ok(has_held)
     }
 
-    pub fn blames(&self) -> Result<Blames, Variation> {
-        let (measures_all, shared) = (self.measures_all()?, self.overdetermined()?);
-        let mut blames = Blames::new();
-        for &(fault, active) in &self.question.faults {
-            let is_during = |period: &Bar| active.start < period.end && period.start < active.end;
-            let blame = match self.blame(fault)? {
-                Blame::NotACause if shared.iter().any(is_during) => Blame::NotNeeded,
-                Blame::NotACause if !measures_all => continue,
-                Blame::NotACause => self.blame_for_errors(fault)?,
-                blame => blame,
-            };
-            blames.insert(fault, blame);
+    /// Turns the drops of `effect` without a fault into a blame. The last entries of `periods` and
+    /// `is_sure` are about the whole run.
+    fn classify(
+        &self,
+        effect: Effect,
+        ledgers: Ledgers<'_>,
+        mut periods: Vec<Amounts>,
+        mut is_sure: Vec<bool>,
+    ) -> Blame {
+        let is_eliminated =
+            zip(&periods, &is_sure).any(|(amounts, is_sure)| *is_sure && amounts.rerun == 0);
+        let whole_run = periods.pop().unwrap_or_default();
+        let is_whole_run_sure = is_sure.pop() == Some(true);
+
+        let mut sure_drop = 0;
+        let mut has_doubtful_drop = false;
+        for (amounts, is_sure) in zip(periods, is_sure) {
+            if is_sure {
+                sure_drop += amounts.reduction();
+            } else if is_notable_drop(amounts) {
+                has_doubtful_drop = true;
+            }
         }
-        Ok(blames)
+        if sure_drop == 0 && !is_whole_run_sure {
+            let is_unclear = has_doubtful_drop || whole_run.has_dropped();
+            return if is_unclear { Blame::Unclear } else { Blame::NotACause };
+        }
+
+        // Report the drop that the user can see. If some periods are in doubt, only the drops in
+        // the sure ones count as confirmed.
+        let drop = self.displayed_drop(effect, ledgers);
+        let sure = if has_doubtful_drop && sure_drop > 0 { sure_drop.min(drop) } else { drop };
+        let share = Share { effect, reduction: drop, confirmed_reduction: sure };
+        match effect {
+            _ if drop == 0 => Blame::Mixed,
+            // The total drops by less than half of what the periods do: most of the harm only moves
+            // to another period.
+            Effect::Requests(RequestHarm::Failed | RequestHarm::Partial | RequestHarm::Slow)
+                if drop * 2 < sure_drop && !whole_run.has_dropped() =>
+            {
+                Blame::Mixed
+            }
+            // Even one wrong read violates safety. Unless the rerun has none in some period, the
+            // fault only made the violation worse.
+            Effect::Requests(RequestHarm::Corrupt | RequestHarm::Stale) if !is_eliminated => {
+                Blame::Worsened(share)
+            }
+            _ => Blame::Caused(vec![share]),
+        }
     }
+
+    /// Returns the difference in `effect` that the user sees when comparing the two runs.
+    fn displayed_drop(&self, effect: Effect, ledgers: Ledgers<'_>) -> u64 {
+        let Effect::Requests(harm) = effect else { return 1 };
+        let now = self.question.now;
+        let in_run = ledgers.run.displayed_count(harm, now);
+        in_run.saturating_sub(ledgers.rerun.displayed_count(harm, now))
+    }
+
+    fn compare(&self, effect: Effect, variation: Variation) -> Result<Vec<Amounts>, Variation> {
+        Ok(compare(self.question, effect, self.ledgers(variation)?))
+    }
+
+    fn ledgers(&self, variation: Variation) -> Result<Ledgers<'_>, Variation> {
+        Ok(Ledgers { run: self.ledger(Variation::default())?, rerun: self.ledger(variation)? })
+    }
+
+    fn ledger(&self, variation: Variation) -> Result<&Ledger, Variation> {
+        self.reruns.get(&variation).map(|rerun| &rerun.ledger).ok_or(variation)
+    }
+}
+
+/// Returns whether a reduction is too large to ignore, even if it is not sure.
+const fn is_notable_drop(amounts: Amounts) -> bool {
+    let reduction = amounts.reduction();
+    reduction > NOISE_TOLERANCE && (amounts.has_dropped() || reduction * 4 >= amounts.run)
 }

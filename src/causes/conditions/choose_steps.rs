@@ -1,190 +1,249 @@
-//! Chooses the few steps of an explanation from all that are relevant.
+//! Chooses the few steps of an explanation from all that are relevant. Each step is one sentence
+//! about an abnormal condition.
 //!
-//! The steps should form a path from the faults to the failure. So the essential ones come first: a
-//! step for each fault, the one that held up the harmed requests, and the numbers of an overload.
-//! Importance only decides what fills the remaining room.
+//! The steps should form a path from the faults to the failure. So the *essential* ones come first:
+//! a step for each fault, the one that delayed the failed or slow requests, and the numbers of an
+//! overload. Importance only decides what fills the remaining room.
+//!
+//! A step is *on the path* if it helped to bring about the failure. `choose` works in three stages:
+//!
+//! 1. `mark_essential` marks the essential steps, and those that a reader needs to understand them.
+//! 2. `shortlist` keeps the best few steps of each kind, and sorts them by penalty.
+//! 3. Each of those is added in turn, if there is room and it does not restate a chosen step.
 
-use super::causal_order::{Group, is_premise, spreads_to};
+use super::ServiceOf;
+use super::causal_order::{is_premise, spreads_to};
 use super::cluster_state::Impairment;
 use super::condition_kind::{ConditionKind, Importance};
 use super::condition_log::Fact;
 use super::step::Step;
-use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::collections::SmallMap;
 use crate::sim::{CallFailure, DecisionKind, FaultId};
 
-/// Returns the length limit for adding a step of this importance to a failure's explanation. The
-/// step is added only if the explanation has fewer steps than this, so minor steps appear only in
-/// short explanations.
-const fn steps_max(importance: Importance) -> usize {
-    match importance {
-        Importance::Deciding | Importance::Key => 6,
-        Importance::Supporting => 5,
-        Importance::Minor => 1,
-    }
-}
+/// Maximum number of steps in a failure's explanation.
+const STEPS_MAX: usize = 6;
 /// Maximum number of steps in a failure's explanation that describe the same kind of condition.
 const STEPS_PER_KIND_MAX: usize = 2;
 /// An explanation omits a step if a higher-ranked step of the same kind is more than this many
 /// times as long or as frequent.
 const DOMINANCE_FACTOR: u64 = 4;
 
-/// Marks the steps without which the path would be broken. `ranked` has the most relevant first.
-fn mark_essential(ranked: &mut [&mut Step<'_>], faults: &[FaultId]) {
-    let mut require = |is_wanted: &dyn Fn(&Step<'_>) -> bool| {
-        let wanted = || ranked.iter().enumerate().filter(|it| is_wanted(it.1));
-        let is_told = |step: &Step<'_>| {
-            let id = step.main().fact.kind.id();
-            ranked.iter().any(|it| it.is_essential && it.main().fact.kind.id() == id)
-        };
-        let best = wanted().find(|it| it.1.is_essential);
-        let best = best.or_else(|| wanted().find(|it| !is_told(it.1))).or_else(|| wanted().next());
-        if let Some(index) = best.map(|it| it.0) {
-            ranked[index].is_essential = true;
-        }
-    };
-    for fault in faults {
-        require(&|it| it.faults.contains(fault));
-    }
-    require(&|it| it.is_on_path && it.is_capacity());
-    require(&|step| step.is_on_path && step.names_pool());
-    if let Some(step) = ranked.iter().position(|it| it.is_on_path) {
-        let id = ranked[step].main().fact.kind.id();
-        let is_told = ranked.iter().any(|it| it.is_essential && it.main().fact.kind.id() == id);
-        ranked[step].is_essential |= !is_told;
-    }
-}
-
-/// Marks the steps without which an essential step would come out of nowhere.
-fn require_premise(ranked: &mut [&mut Step<'_>], effect: usize, group: Group<'_>) {
-    let step = &*ranked[effect];
-    let is_needed = |it: &Step<'_>| {
-        let moves_load = matches!(it.main().fact.kind, ConditionKind::DependencySkipped { .. });
-        // A pool can be exhausted only because the calls that hold it wait for another.
-        let is_inner_pool = it.names_pool() && it.is_on_path && step.names_pool();
-        is_premise(&it.main().fact, &step.main().fact)
-            || (moves_load || is_inner_pool && !it.is_essential) && spreads_to(it, step, group)
-    };
-    if step.is_essential
-        && let Some(premise) = ranked.iter().position(|it| is_needed(it))
-    {
-        ranked[premise].is_essential = true;
-        require_premise(ranked, premise, group);
-    }
-}
-
-/// Chooses from `ranked`, preferring different kinds of condition to several of one kind.
-/// `outcomes` are always included.
+/// Chooses from `ranked`, which has the most relevant step first. Prefers different kinds of
+/// condition to several of one kind. `outcomes`, the steps that say how the requests ended, are
+/// always included.
 pub(super) fn choose<'a>(
     mut outcomes: Vec<Step<'a>>,
     mut ranked: Vec<Step<'a>>,
     faults: &[FaultId],
-    group: Group<'_>,
+    service_of: ServiceOf<'_>,
 ) -> Vec<Step<'a>> {
-    // What became of the attempts says more than a supporting step, such as a dropped message.
-    let key = ranked.partition_point(|it| it.importance <= Importance::Key);
-    let (first, last) = ranked.split_at_mut(key);
-    let mut all: Vec<_> = first.iter_mut().chain(&mut outcomes).chain(last).collect();
-    all.iter_mut().enumerate().for_each(|(place, step)| step.rank = place);
-    mark_essential(&mut all, faults);
-    for effect in 0..all.len() {
-        require_premise(&mut all, effect, group);
+    // Rank the outcomes between the key steps and the supporting ones, because an outcome says more
+    // than, for example, a dropped message. More important variants compare as smaller.
+    let key_count = ranked.partition_point(|step| step.importance <= Importance::Key);
+    let (key_steps, supporting_steps) = ranked.split_at_mut(key_count);
+    let mut all: Vec<_> =
+        key_steps.iter_mut().chain(&mut outcomes).chain(supporting_steps).collect();
+    for (rank, step) in all.iter_mut().enumerate() {
+        step.rank = rank;
     }
+    mark_essential(&mut all, faults, service_of);
 
-    let mut seen: SmallMap<(&str, &str), (usize, u64)> = SmallMap::new();
-    let mut candidates = Vec::new();
-    ranked.order_by_key(|it| !it.is_essential);
-    for step in ranked {
-        let fact = &step.main().fact;
-        let label = if matches!(fact.kind, ConditionKind::Reported(..)) { fact.label } else { "" };
-        let (count, best) = seen.entry((fact.kind.id(), label)).or_insert((0, step.weight));
-        let is_dwarfed = step.weight * DOMINANCE_FACTOR < *best && !fact.kind.is_evidence();
-        // Other nodes' decisions of the same kind would repeat the sentence.
-        let is_decision = matches!(fact.kind, ConditionKind::Decided { .. });
-        if step.is_essential
-            || *count < STEPS_PER_KIND_MAX - usize::from(is_decision) && !is_dwarfed
-        {
-            // Rank a step lower if the same kind of condition already has a step, so that the
-            // explanation covers different kinds first.
-            let rank = match step.importance {
-                _ if step.is_essential => 0,
-                _ if fact.kind == ConditionKind::QueueFull => *count,
-                Importance::Minor => 3,
-                Importance::Deciding | Importance::Key => *count,
-                Importance::Supporting => 1 + *count,
-            };
-            candidates.push((rank, step));
-            *count += 1;
-        }
-    }
-    let is_full = |step: &Step<'_>| step.main().fact.kind == ConditionKind::QueueFull;
-    candidates.order_by_key(|(rank, step)| (*rank, !is_full(step)));
-    let least = outcomes.len() + 1;
+    // There is always room for one step besides the outcomes.
+    let limit_min = outcomes.len() + 1;
     let mut chosen = outcomes;
-    for (rank, step) in candidates {
-        let is_needed = step.is_essential || rank == 0 && is_full(&step);
-        let is_repeat = rank > 1 && step.importance == Importance::Supporting;
-        let importance = if is_needed { Importance::Key } else { step.importance };
-        let room = steps_max(importance) - 2 * usize::from(is_repeat);
-        let is_new = step.is_essential || !chosen.iter().any(|other| makes_redundant(other, &step));
-
-        if is_new && chosen.len() < room.max(least) {
+    for candidate in shortlist(ranked) {
+        let has_room = chosen.len() < candidate.length_limit().max(limit_min);
+        let step = candidate.step;
+        let is_redundant =
+            !step.is_essential && chosen.iter().any(|other| makes_redundant(other, &step));
+        if has_room && !is_redundant {
             chosen.push(step);
         }
     }
     chosen
 }
 
-fn makes_redundant(chosen: &Step<'_>, step: &Step<'_>) -> bool {
-    // An election that has to be told does not say what its winner lacks.
-    let is_takeover =
-        chosen.is_essential && matches!(chosen.main().fact.kind, ConditionKind::Elected { .. });
-    !is_takeover && says_the_same(&chosen.main().fact, &step.main().fact)
+/// Marks the steps without which the path would be broken. `ranked` has the most relevant first.
+fn mark_essential(ranked: &mut [&mut Step<'_>], faults: &[FaultId], service_of: ServiceOf<'_>) {
+    for fault in faults {
+        require_one(ranked, &|step| step.faults.contains(fault));
+    }
+    require_one(ranked, &|step| step.is_on_path && step.is_over_capacity());
+    require_one(ranked, &|step| step.is_on_path && step.names_pool());
+    // Require the most relevant step on the path, unless an essential step is of the same kind.
+    if let Some(index) = ranked.iter().position(|step| step.is_on_path)
+        && !has_essential_step(ranked, ranked[index].kind())
+    {
+        ranked[index].is_essential = true;
+    }
+    for effect in 0..ranked.len() {
+        require_premises(ranked, effect, service_of);
+    }
 }
 
-/// Returns whether the sentence about `other` tells nothing new to a reader of that about `one`.
-fn says_the_same(one: &Fact, other: &Fact) -> bool {
-    use ConditionKind::{
-        Decided, Dropped, Elected, ImpairedQuorum, Minority, QueueFull, Queueing, Reported,
-        RoleImpaired, UnfinishedWrite,
-    };
-    let covers = |quorum: &Fact, role: &Fact| match (&quorum.kind, &role.kind, role.node) {
-        (ImpairedQuorum { impaired, .. }, RoleImpaired { impairment, .. }, Some(node)) => {
-            impaired[..] == [(*impairment, node)]
+/// Makes sure that one of the wanted steps is essential, if there are any. Prefers a kind of
+/// condition that has no essential step yet.
+fn require_one(ranked: &mut [&mut Step<'_>], is_wanted: &dyn Fn(&Step<'_>) -> bool) {
+    if ranked.iter().any(|step| step.is_essential && is_wanted(step)) {
+        return;
+    }
+    let of_new_kind =
+        ranked.iter().position(|step| is_wanted(step) && !has_essential_step(ranked, step.kind()));
+    let of_any_kind = ranked.iter().position(|step| is_wanted(step));
+    if let Some(index) = of_new_kind.or(of_any_kind) {
+        ranked[index].is_essential = true;
+    }
+}
+
+fn has_essential_step(steps: &[&mut Step<'_>], kind: &ConditionKind) -> bool {
+    steps.iter().any(|step| step.is_essential && step.kind().id() == kind.id())
+}
+
+/// If the step at index `effect` is essential, marks the steps that a reader needs in order to
+/// understand it.
+fn require_premises(ranked: &mut [&mut Step<'_>], effect: usize, service_of: ServiceOf<'_>) {
+    let step = &*ranked[effect];
+    if step.is_essential
+        && let Some(premise) = ranked.iter().position(|other| is_needed_by(other, step, service_of))
+    {
+        ranked[premise].is_essential = true;
+        require_premises(ranked, premise, service_of);
+    }
+}
+
+/// Returns whether an explanation that includes `effect` must also include `cause`.
+fn is_needed_by(cause: &Step<'_>, effect: &Step<'_>, service_of: ServiceOf<'_>) -> bool {
+    let moves_load = matches!(cause.kind(), ConditionKind::DependencySkipped { .. });
+    // A pool may be exhausted only because the calls that hold it wait for another pool.
+    let is_inner_pool =
+        cause.names_pool() && effect.names_pool() && cause.is_on_path && !cause.is_essential;
+    is_premise(cause.fact(), effect.fact())
+        || ((moves_load || is_inner_pool) && spreads_to(cause, effect, service_of))
+}
+
+/// A step that is added to the explanation if there is room.
+struct Candidate<'a> {
+    step: Step<'a>,
+    /// Candidates with a lower penalty are added first. The scale is 0 for an essential step, a key
+    /// step or a full queue, 1 for a supporting step, and 3 for a minor one. Each repeat of a kind
+    /// adds 1, except to essential and minor steps.
+    penalty: usize,
+}
+
+impl<'a> Candidate<'a> {
+    /// `repeats` is the number of earlier candidates of the same kind. They add to the penalty, so
+    /// that the explanation covers different kinds first.
+    fn new(step: Step<'a>, repeats: usize) -> Candidate<'a> {
+        let penalty = match step.importance {
+            _ if step.is_essential => 0,
+            _ if is_full_queue(&step) => repeats,
+            Importance::Deciding | Importance::Key => repeats,
+            Importance::Supporting => 1 + repeats,
+            Importance::Minor => 3,
+        };
+        Candidate { step, penalty }
+    }
+
+    /// The step is added only if the explanation has fewer steps than this, so less important steps
+    /// appear only in short explanations.
+    fn length_limit(&self) -> usize {
+        let is_first_full_queue = self.penalty == 0 && is_full_queue(&self.step);
+        if self.step.is_essential || is_first_full_queue {
+            return STEPS_MAX;
+        }
+        // The first supporting step of a kind has penalty 1.
+        let is_repeat = self.penalty > 1;
+        match self.step.importance {
+            Importance::Deciding | Importance::Key => STEPS_MAX,
+            Importance::Supporting if is_repeat => 3,
+            Importance::Supporting => 5,
+            Importance::Minor => 1,
+        }
+    }
+}
+
+/// The candidates of one kind of condition so far.
+struct KindTally {
+    count: usize,
+    /// The weight of the highest-ranked step.
+    first_weight: u64,
+}
+
+/// Keeps the best few steps of each kind, in the order in which they should be added.
+fn shortlist(mut ranked: Vec<Step<'_>>) -> Vec<Candidate<'_>> {
+    ranked.sort_by_key(|step| !step.is_essential);
+    let mut tallies: SmallMap<(&str, &str), KindTally> = SmallMap::new();
+    let mut candidates = Vec::new();
+    for step in ranked {
+        let Fact { kind, label, .. } = step.fact();
+        // Oracle errors with different labels, such as two impairments, count as different kinds.
+        let label = if matches!(kind, ConditionKind::Reported(..)) { *label } else { "" };
+        let empty_tally = KindTally { count: 0, first_weight: step.weight };
+        let tally = tallies.entry((kind.id(), label)).or_insert(empty_tally);
+
+        // Other nodes' decisions of the same kind would repeat the sentence.
+        let count_max = if step.is_decision() { 1 } else { STEPS_PER_KIND_MAX };
+        // A step about one of the failure's own requests matters however small it is.
+        let is_dwarfed =
+            step.weight * DOMINANCE_FACTOR < tally.first_weight && !kind.is_about_one_request();
+        if step.is_essential || (tally.count < count_max && !is_dwarfed) {
+            candidates.push(Candidate::new(step, tally.count));
+            tally.count += 1;
+        }
+    }
+    // Among equal penalties, a full queue comes first.
+    candidates.sort_by_key(|candidate| (candidate.penalty, !is_full_queue(&candidate.step)));
+    candidates
+}
+
+fn is_full_queue(step: &Step<'_>) -> bool {
+    *step.kind() == ConditionKind::QueueFull
+}
+
+/// Returns whether `step` tells nothing new to a reader of `chosen`.
+fn makes_redundant(chosen: &Step<'_>, step: &Step<'_>) -> bool {
+    use {ConditionKind as K, DecisionKind as D};
+    match (chosen.kind(), step.kind()) {
+        // An essential election does not say which data its winner lacks, so keep a step that does.
+        (K::Elected { .. }, _) if chosen.is_essential => false,
+        // Elections that a disruptive node forces are sometimes split, which explains nothing more.
+        (
+            K::Decided { kind: D::StepsDown(_), .. },
+            K::Decided { kind: D::SplitsVote(_) | D::Preempted(_), .. },
+        ) => true,
+        _ => restates(chosen.fact(), step.fact()) || restates(step.fact(), chosen.fact()),
+    }
+}
+
+/// Returns whether two facts describe the same problem. Each pair of kinds is listed in only one
+/// order.
+fn restates(one: &Fact, other: &Fact) -> bool {
+    use {ConditionKind as K, DecisionKind as D};
+    match (&one.kind, &other.kind) {
+        // The quorum is impaired by that one node, in the same way.
+        (K::ImpairedQuorum { impaired, .. }, K::RoleImpaired { impairment, .. }) => {
+            other.node.is_some_and(|node| impaired[..] == [(*impairment, node)])
         }
         (
-            ConditionKind::TooManyFaulty { faulty, .. },
-            RoleImpaired { impairment: Impairment::Byzantine, .. },
-            Some(node),
-        ) => faulty.contains(&node),
-        (RoleImpaired { impairment: Impairment::LosesMessages, .. }, Dropped(_), _) => {
-            [role.node, role.peer].contains(&quorum.node)
+            K::TooManyFaulty { faulty, .. },
+            K::RoleImpaired { impairment: Impairment::Byzantine, .. },
+        ) => other.node.is_some_and(|node| faulty.contains(&node)),
+        (K::RoleImpaired { impairment: Impairment::LosesMessages, .. }, K::Dropped(_)) => {
+            one.node == other.node || one.node == other.peer
         }
-        (Minority { .. }, RoleImpaired { .. }, node)
-        | (QueueFull, Queueing, node)
-        | (
-            Decided { kind: DecisionKind::RecoversLog { .. } | DecisionKind::SkipsCatchUp, .. },
-            Elected { .. },
-            node,
-        ) => node == quorum.node,
-        (
-            ConditionKind::CallsFail { reason: CallFailure::PoolTimeout, .. },
-            ConditionKind::PoolWait { .. },
-            _,
-        ) => quorum.node == role.peer,
-        (Decided { kind: DecisionKind::PhiExceeded(_), .. }, Reported(..), node) => {
-            node == quorum.peer
+        (K::Minority { .. }, K::RoleImpaired { .. })
+        | (K::QueueFull, K::Queueing)
+        | (K::Decided { kind: D::RecoversLog { .. } | D::SkipsCatchUp, .. }, K::Elected { .. }) => {
+            one.node == other.node
         }
-        (Decided { kind: DecisionKind::StaysInDoubt(_), .. }, Reported("in doubt", _), _)
-        | (Decided { kind: DecisionKind::ReadsUnsettled, .. }, UnfinishedWrite { .. }, _) => true,
+        // The calls fail while waiting for that same pool.
+        (K::CallsFail { reason: CallFailure::PoolTimeout, .. }, K::PoolWait { .. }) => {
+            one.node == other.peer
+        }
+        // A failure detector suspects a node, and an oracle reports an error about that node.
+        (K::Decided { kind: D::PhiExceeded(_), .. }, K::Reported(..)) => one.peer == other.node,
+        (K::Decided { kind: D::StaysInDoubt(_), .. }, K::Reported("in doubt", _))
+        | (K::Decided { kind: D::ReadsUnsettled, .. }, K::UnfinishedWrite { .. }) => true,
         _ => false,
-    };
-    // Elections that a disruptive node forces are sometimes split, which explains nothing more.
-    let is_sequel = matches!(
-        (&one.kind, &other.kind),
-        (
-            Decided { kind: DecisionKind::StepsDown(_), .. },
-            Decided { kind: DecisionKind::SplitsVote(_) | DecisionKind::Preempted(_), .. }
-        )
-    );
-    is_sequel || covers(one, other) || covers(other, one)
+    }
 }

@@ -1,5 +1,9 @@
 //! The cluster state that all condition-detection rules share: the leader, the working links, and
 //! each node's impairments.
+//!
+//! A fault acts through *primitives*, such as "drop the messages on this link". A primitive is
+//! *dormant* until a trace record cites one of that fault's primitives as a cause, and *active*
+//! from then until the fault is healed. Only active primitives impair nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,7 +11,6 @@ use std::sync::Arc;
 use super::rules::membership_change_errors::Configurations;
 use crate::lab::Scenario;
 use crate::lab::scenario::Characteristics;
-
 use crate::sim::collections::SmallMap;
 use crate::sim::{
     Address, Direction, DiskFault, EventId, EventKind, FaultId, FaultPrimitive, Instant, Lie,
@@ -39,36 +42,67 @@ impl Impairment {
     pub fn is_stopped(self) -> bool {
         self <= Impairment::DiskBlocked
     }
+
+    /// Returns whether a node with this impairment is stopped or partitioned.
+    pub fn is_unavailable(self) -> bool {
+        self < Impairment::Byzantine
+    }
 }
 
-type Primitives = BTreeMap<EventId, (FaultId, Arc<FaultPrimitive>)>;
+/// A primitive, and the fault that applied it.
+#[derive(Debug)]
+pub(crate) struct Applied {
+    pub fault: FaultId,
+    pub primitive: Arc<FaultPrimitive>,
+}
+
+/// A node's role, and the epoch (term, ballot or view) in which it took that role.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Tenure {
+    pub node: Address,
+    pub role: Role,
+    pub epoch: u64,
+}
+
+/// The nodes that may vote, and how many of them make a quorum.
+pub(crate) struct Electorate {
+    pub voters: Vec<Address>,
+    pub needed: usize,
+}
 
 #[derive(Debug)]
 pub(crate) struct Cluster {
     pub nodes: Vec<Address>,
     pub protocol: Characteristics,
     pub configurations: Configurations,
-    /// False in a service graph.
-    pub has_roles: bool,
+    /// Whether the nodes are instances of services that call each other, and not the replicas of
+    /// one protocol.
+    pub is_service_graph: bool,
+
     /// The primitives of the faults that have had an effect, by the record that applied each.
-    active_primitives: Primitives,
+    active_primitives: BTreeMap<EventId, Applied>,
     /// The primitives of the faults that have had no effect yet. They are not errors.
-    dormant_primitives: Primitives,
+    dormant_primitives: BTreeMap<EventId, Applied>,
+    /// The faults that have had an effect.
     activated: BTreeSet<FaultId>,
+    /// When a fault was last applied.
+    pub last_fault: Option<Instant>,
+
+    /// The nodes that are paused or down.
     stopped: SmallMap<Address, ProcessState>,
     /// The most severe impairment of each impaired node.
     worst_impairments: SmallMap<Address, Impairment>,
     pub all_impairments: BTreeSet<(Impairment, Address)>,
-    roles: SmallMap<Address, (Role, u64)>,
+    /// The nodes that report a full queue or an exhausted connection pool.
+    pub overloaded: BTreeSet<Address>,
+
+    tenures: SmallMap<Address, Tenure>,
     /// The node that became leader (or proposer, primary or coordinator) in the highest epoch, even
     /// if it has since failed.
-    pub leader: Option<(Address, Role, u64)>,
-    pub overloaded: BTreeSet<Address>,
+    pub leader: Option<Tenure>,
 
     /// Whether the latest record changed a fault, a process state, the leader or the membership.
     pub has_changed: bool,
-    /// When a fault was last applied.
-    pub last_fault: Option<Instant>,
 }
 
 impl Cluster {
@@ -77,230 +111,318 @@ impl Cluster {
             nodes: (1..=scenario.nodes).map(Address::Node).collect(),
             protocol: scenario.characteristics(is_custom),
             configurations: Configurations::default(),
-            has_roles: scenario.services().is_none(),
+            is_service_graph: scenario.services().is_some(),
             active_primitives: BTreeMap::new(),
             dormant_primitives: BTreeMap::new(),
             activated: BTreeSet::new(),
+            last_fault: None,
             stopped: SmallMap::new(),
             worst_impairments: SmallMap::new(),
             all_impairments: BTreeSet::new(),
-            roles: SmallMap::new(),
-            leader: None,
             overloaded: BTreeSet::new(),
-
+            tenures: SmallMap::new(),
+            leader: None,
             has_changed: false,
-            last_fault: None,
         }
     }
 
+    /// Updates the state from the next trace record, and sets `has_changed`.
     pub fn observe(&mut self, record: &Record) {
         self.has_changed = self.configurations.observe(record);
         self.activate_faults(record);
         match (&record.what, record.who) {
             (EventKind::Pulled { fault, lever: primitive }, _) => {
-                self.last_fault = Some(record.at);
-                let primitives = if self.activated.contains(fault) {
-                    &mut self.active_primitives
-                } else {
-                    &mut self.dormant_primitives
-                };
-                primitives.insert(record.id, (*fault, Arc::clone(primitive)));
-                self.update_impairments();
+                self.apply(record, Applied { fault: *fault, primitive: Arc::clone(primitive) });
             }
-            (EventKind::Healed(healed), _) => {
-                self.active_primitives.retain(|_, (fault, _)| fault != healed);
-                self.dormant_primitives.retain(|_, (fault, _)| fault != healed);
-                self.update_impairments();
-            }
-            (EventKind::Life(state), Some(who)) => {
-                self.stopped.insert(who, *state);
-                self.stopped.retain(|_, state| *state != ProcessState::Up);
-                if *state == ProcessState::Down {
-                    self.roles.remove(&who);
-                    self.overloaded.remove(&who);
-                }
-                self.update_impairments();
-            }
-
-            (EventKind::Noted(note), Some(who)) => self.observe_event(who, note),
+            (EventKind::Healed(fault), _) => self.heal(*fault),
+            (EventKind::Life(state), Some(node)) => self.set_process_state(node, *state),
+            (EventKind::Noted(event), Some(node)) => self.on_protocol_event(node, event),
             _ => {}
         }
     }
 
     /// Activates the dormant faults that `record` cites as its causes.
     fn activate_faults(&mut self, record: &Record) {
+        // Only an event at a node or client counts as an effect. Applying a primitive does not.
         if record.who.is_none() || matches!(record.what, EventKind::Pulled { .. }) {
             return;
         }
         for cause in &record.because {
-            if let Some(&(fault, _)) = self.dormant_primitives.get(&cause.id()) {
-                let own = self.dormant_primitives.extract_if(.., |_, (of, _)| *of == fault);
-                self.active_primitives.extend(own);
+            if let Some(&Applied { fault, .. }) = self.dormant_primitives.get(&cause.id()) {
+                let primitives =
+                    self.dormant_primitives.extract_if(.., |_, applied| applied.fault == fault);
+                self.active_primitives.extend(primitives);
                 self.activated.insert(fault);
                 self.update_impairments();
             }
         }
     }
 
-    /// Iterates over the primitives of the faults that have had an effect and are not healed.
-    pub fn primitives(&self) -> impl Iterator<Item = (EventId, FaultId, &FaultPrimitive)> {
-        self.active_primitives.iter().map(|(id, (fault, it))| (*id, *fault, &**it))
+    /// Stores a new primitive. It is active at once if its fault has already had an effect.
+    fn apply(&mut self, record: &Record, applied: Applied) {
+        self.last_fault = Some(record.at);
+        if self.activated.contains(&applied.fault) {
+            self.active_primitives.insert(record.id, applied);
+        } else {
+            self.dormant_primitives.insert(record.id, applied);
+        }
+        self.update_impairments();
     }
 
-    fn observe_event(&mut self, who: Address, note: &ProtocolEvent) {
-        match *note {
+    fn heal(&mut self, fault: FaultId) {
+        self.active_primitives.retain(|_, applied| applied.fault != fault);
+        self.dormant_primitives.retain(|_, applied| applied.fault != fault);
+        self.update_impairments();
+    }
+
+    fn set_process_state(&mut self, node: Address, state: ProcessState) {
+        if state == ProcessState::Up {
+            self.stopped.remove(&node);
+        } else {
+            self.stopped.insert(node, state);
+        }
+        if state == ProcessState::Down {
+            self.tenures.remove(&node);
+            self.overloaded.remove(&node);
+        }
+        self.update_impairments();
+    }
+
+    fn on_protocol_event(&mut self, node: Address, event: &ProtocolEvent) {
+        match *event {
             ProtocolEvent::Role { role, epoch } => {
-                self.roles.insert(who, (role, epoch));
-                let before = self.leader;
-                if role.leads() && before.is_none_or(|(.., latest)| epoch >= latest) {
-                    self.leader = Some((who, role, epoch));
+                let tenure = Tenure { node, role, epoch };
+                self.tenures.insert(node, tenure);
+                self.has_changed |= role.leads() || self.is_leader(node);
+                if role.leads() && self.leader.is_none_or(|leader| epoch >= leader.epoch) {
+                    self.leader = Some(tenure);
                 }
-                self.has_changed |= role.leads() || before.is_some_and(|(node, ..)| node == who);
             }
+            // `Taken` reports an exhausted connection pool, and `Relieved` the end of an overload.
             ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
-                self.overloaded.insert(who);
+                self.overloaded.insert(node);
             }
-            ProtocolEvent::Relieved => drop(self.overloaded.remove(&who)),
+            ProtocolEvent::Relieved => {
+                self.overloaded.remove(&node);
+            }
             _ => {}
         }
     }
 
     /// Recomputes each node's impairments from the process states and the active faults.
     fn update_impairments(&mut self) {
-        let stopped = self.stopped.iter().map(|(who, state)| {
-            (*who, if *state == ProcessState::Down { Impairment::Down } else { Impairment::Paused })
-        });
-        let mut all: Vec<(Address, Impairment)> = stopped.collect();
-        let mut targets = BTreeSet::new();
-        for (_, primitive) in self.active_primitives.values() {
-            let held = primitive.held().unwrap_or_default();
-            if let FaultPrimitive::Link { from, to, .. } = &**primitive
+        self.all_impairments = self.find_impairments();
+        // The most severe impairment of a node is inserted last, and so replaces the others.
+        let mildest_first = self.all_impairments.iter().rev();
+        self.worst_impairments =
+            mildest_first.map(|&(impairment, node)| (node, impairment)).collect();
+        self.has_changed = true;
+    }
+
+    fn find_impairments(&self) -> BTreeSet<(Impairment, Address)> {
+        let mut impairments = BTreeSet::new();
+        for (node, state) in &self.stopped {
+            let is_down = *state == ProcessState::Down;
+            impairments
+                .insert((if is_down { Impairment::Down } else { Impairment::Paused }, *node));
+        }
+
+        // Add what each primitive does to its targets. A partition can be made of several
+        // primitives, so only collect the targets here, and test their links below.
+        let mut maybe_isolated: BTreeSet<Address> = BTreeSet::new();
+        for Applied { primitive, .. } in self.primitives() {
+            if let FaultPrimitive::Link { from, to, .. } = primitive.as_ref()
                 && from.members().len() == to.members().len()
             {
-                // Neither half of a cluster has a majority. In a service graph, that says nothing
-                // about either end, which its other callers may still reach.
-                if !self.has_roles {
+                // The two ends are the same size. In a cluster, both may have lost their majority,
+                // so test the receivers too. In a service graph, the link says nothing about either
+                // end, which its other callers may still reach.
+                if self.is_service_graph {
                     continue;
                 }
-                targets.extend(to.members().iter().filter(|who| who.is_node()));
+                maybe_isolated.extend(to.members());
             }
-            targets.extend(held.iter().filter(|who| who.is_node()));
+            maybe_isolated.extend(targets_of(primitive));
             if let Some(impairment) = impairment_of(primitive) {
-                let held = client_link(primitive).unwrap_or(held);
-                all.extend(held.iter().map(|who| (*who, impairment)));
+                impairments.extend(impaired_by(primitive).iter().map(|node| (impairment, *node)));
             }
         }
-        all.extend(targets.into_iter().filter_map(|who| Some((who, self.isolation(who)?))));
-        self.all_impairments = all.into_iter().map(|(who, impairment)| (impairment, who)).collect();
-        self.worst_impairments = self.all_impairments.iter().rev().map(|it| (it.1, it.0)).collect();
-        self.has_changed = true;
+
+        for node in maybe_isolated {
+            if node.is_node()
+                && let Some(impairment) = self.isolation(node)
+            {
+                impairments.insert((impairment, node));
+            }
+        }
+        impairments
     }
 
     /// Returns the kind of partition that isolates `node`, or `None` if it can exchange messages
     /// with a majority.
     fn isolation(&self, node: Address) -> Option<Impairment> {
-        let cut = || self.nodes.iter().copied().filter(|other| !self.are_linked(node, *other));
-        let sends = cut().any(|other| !self.is_link_down(node, other));
-        let receives = cut().any(|other| !self.is_link_down(other, node));
-        let withholds = self.primitives().any(|(.., it)| {
-            matches!(it, FaultPrimitive::Lie { node: liars, lie: Lie::Withhold { .. } }
-                if liars.members().contains(&node))
-        });
-        (cut().count() * 2 >= self.nodes.len()).then_some(match (sends, receives) {
+        let unlinked: Vec<Address> =
+            self.nodes.iter().copied().filter(|other| !self.are_linked(node, *other)).collect();
+        if unlinked.len() * 2 < self.nodes.len() {
+            return None;
+        }
+        // An asymmetric partition leaves one direction working.
+        let can_send = unlinked.iter().any(|other| !self.is_link_down(node, *other));
+        let can_receive = unlinked.iter().any(|other| !self.is_link_down(*other, node));
+        Some(match (can_send, can_receive) {
             (true, false) => Impairment::CannotReceive,
-            (false, true) if withholds => Impairment::Withholds,
+            (false, true) if self.withholds_messages(node) => Impairment::Withholds,
             (false, true) => Impairment::CannotSend,
             _ => Impairment::Partitioned,
         })
     }
 
-    /// Returns whether a fault drops every message from `sender` to `receiver`.
-    pub fn is_link_down(&self, sender: Address, receiver: Address) -> bool {
-        let has = |group: &NodeSelector, who: Address| group.members().contains(&who);
-        let cuts = |primitive: &FaultPrimitive| match primitive {
-            FaultPrimitive::Link { from, to, fate } => {
-                fate.loss == Rate::ALWAYS && has(from, sender) && has(to, receiver)
-            }
-            FaultPrimitive::Omit { node, way, rate } => {
-                let who = if *way == Direction::Send { sender } else { receiver };
-                *rate == Rate::ALWAYS && has(node, who)
-            }
-            FaultPrimitive::Lie { node, lie: Lie::Withhold { from } } => {
-                has(node, sender) && has(from, receiver)
+    fn withholds_messages(&self, node: Address) -> bool {
+        self.primitives().any(|applied| match applied.primitive.as_ref() {
+            FaultPrimitive::Lie { node: senders, lie: Lie::Withhold { .. } } => {
+                senders.members().contains(&node)
             }
             _ => false,
-        };
-        sender != receiver && self.active_primitives.values().any(|(_, primitive)| cuts(primitive))
+        })
+    }
+
+    /// Returns whether a fault drops every message from `sender` to `receiver`.
+    fn is_link_down(&self, sender: Address, receiver: Address) -> bool {
+        sender != receiver
+            && self.primitives().any(|applied| drops_all(&applied.primitive, sender, receiver))
     }
 
     pub fn are_linked(&self, one: Address, other: Address) -> bool {
         !self.is_link_down(one, other) && !self.is_link_down(other, one)
     }
 
+    /// Returns the most severe impairment of `node`, if it has any.
     pub fn impairment(&self, node: Address) -> Option<Impairment> {
         self.worst_impairments.get(&node).copied()
     }
 
-    /// Lists those of `nodes` that are stopped or cut off, ordered by impairment.
-    pub fn unavailable(&self, nodes: impl Iterator<Item = Address>) -> Vec<(Impairment, Address)> {
-        let impaired = nodes.filter_map(|node| Some((self.impairment(node)?, node)));
-        Vec::from_iter(impaired.filter(|it| it.0 < Impairment::Byzantine).collect::<BTreeSet<_>>())
+    /// Lists the impaired nodes among `nodes`, each with its worst impairment, most severe first.
+    pub fn impaired(&self, nodes: impl Iterator<Item = Address>) -> Vec<(Impairment, Address)> {
+        let sorted: BTreeSet<_> =
+            nodes.filter_map(|node| Some((self.impairment(node)?, node))).collect();
+        Vec::from_iter(sorted)
     }
 
-    pub fn role(&self, node: Address) -> Option<(Role, u64)> {
-        self.roles.get(&node).copied()
+    /// Like `impaired`, but lists only the nodes that are stopped or partitioned.
+    pub fn unavailable(&self, nodes: impl Iterator<Item = Address>) -> Vec<(Impairment, Address)> {
+        self.impaired(nodes.filter(|node| self.is_unavailable(*node)))
+    }
+
+    /// Returns whether `node` is stopped or partitioned.
+    pub fn is_unavailable(&self, node: Address) -> bool {
+        self.impairment(node).is_some_and(Impairment::is_unavailable)
+    }
+
+    pub fn is_stopped(&self, node: Address) -> bool {
+        self.impairment(node).is_some_and(Impairment::is_stopped)
+    }
+
+    pub fn tenure(&self, node: Address) -> Option<Tenure> {
+        self.tenures.get(&node).copied()
+    }
+
+    pub fn role(&self, node: Address) -> Option<Role> {
+        self.tenure(node).map(|tenure| tenure.role)
+    }
+
+    /// Returns whether `node` is the latest leader.
+    pub fn is_leader(&self, node: Address) -> bool {
+        self.leader.is_some_and(|leader| leader.node == node)
+    }
+
+    /// Iterates over the active primitives.
+    pub fn primitives(&self) -> impl Iterator<Item = &Applied> {
+        self.active_primitives.values()
     }
 
     /// Returns the fault primitive that trace record `record` applied, if it is still active.
     pub fn primitive(&self, record: EventId) -> Option<&FaultPrimitive> {
-        self.active_primitives.get(&record).map(|(_, primitive)| &**primitive)
+        self.active_primitives.get(&record).map(|applied| applied.primitive.as_ref())
+    }
+
+    /// Returns the first active fault that `record` cites as a cause.
+    pub fn fault_cited_by(&self, record: &Record) -> Option<FaultId> {
+        let applied =
+            record.because.iter().find_map(|cause| self.active_primitives.get(&cause.id()))?;
+        Some(applied.fault)
     }
 
     /// Returns the fault that causes the most severe impairment of `node`. Returns `None` if that
     /// impairment is a crash, a pause or a partition.
     pub fn worst_fault_at(&self, node: Address) -> Option<FaultId> {
         let impairment = self.impairment(node)?;
-        let mut own =
-            self.active_primitives.values().filter(|(_, it)| impairment_of(it) == Some(impairment));
-        own.find(|(_, it)| client_link(it).or(it.held()).is_some_and(|held| held.contains(&node)))
-            .map(|it| it.0)
-    }
-
-    /// Returns the fault that trace record `record` applied, if it is still active.
-    pub fn fault_applied_by(&self, record: EventId) -> Option<FaultId> {
-        self.active_primitives.get(&record).map(|(fault, _)| *fault)
+        let cause = self.primitives().find(|Applied { primitive, .. }| {
+            impairment_of(primitive) == Some(impairment) && impaired_by(primitive).contains(&node)
+        })?;
+        Some(cause.fault)
     }
 
     pub fn byzantine_nodes(&self) -> BTreeSet<Address> {
-        let lying =
-            self.active_primitives.values().filter_map(|(_, primitive)| match &**primitive {
-                FaultPrimitive::Lie { node, .. } => Some(node.members()),
-                _ => None,
-            });
-        lying.flatten().copied().collect()
+        let mut nodes = BTreeSet::new();
+        for applied in self.primitives() {
+            if let FaultPrimitive::Lie { node: byzantine, .. } = applied.primitive.as_ref() {
+                nodes.extend(byzantine.members());
+            }
+        }
+        nodes
     }
 
-    /// Returns the voters and the quorum size in the configuration that `node` uses.
-    pub fn quorum(&self, node: Address) -> Option<(Vec<Address>, usize)> {
-        let fixed = self.protocol.quorum.as_ref()?;
+    /// Returns the voters and the quorum size in the configuration that `node` uses, or `None` if
+    /// the protocol has no quorums.
+    pub fn electorate(&self, node: Address) -> Option<Electorate> {
+        let (fixed_voters, fixed_size) = self.protocol.quorum.as_ref()?;
         Some(match self.configurations.used_by(node) {
-            Some(members) => (members.iter().copied().collect(), members.len() / 2 + 1),
-            None => fixed.clone(),
+            Some(members) => Electorate {
+                voters: members.iter().copied().collect(),
+                needed: majority_of(members.len()),
+            },
+            None => Electorate { voters: fixed_voters.clone(), needed: *fixed_size },
         })
     }
 
     /// Lists the running voters with which `node` can exchange messages, including itself.
     pub fn reachable_voters(&self, node: Address, voters: &[Address]) -> Vec<Address> {
-        let runs = |who: Address| !self.impairment(who).is_some_and(Impairment::is_stopped);
-        let reached = |who: &Address| runs(node) && runs(*who) && self.are_linked(node, *who);
-        voters.iter().copied().filter(reached).collect()
+        if self.is_stopped(node) {
+            return Vec::new();
+        }
+        let running = voters.iter().copied().filter(|voter| !self.is_stopped(*voter));
+        running.filter(|voter| self.are_linked(node, *voter)).collect()
     }
 
     /// Returns whether `node` can exchange messages with a quorum. Always true if the protocol has
     /// no quorums.
     pub fn has_quorum(&self, node: Address) -> bool {
-        let quorum = self.quorum(node);
-        quorum.is_none_or(|(voters, needed)| self.reachable_voters(node, &voters).len() >= needed)
+        let Some(Electorate { voters, needed }) = self.electorate(node) else { return true };
+        self.reachable_voters(node, &voters).len() >= needed
+    }
+}
+
+/// Returns the smallest number of votes that is more than half of `voters`.
+pub(super) const fn majority_of(voters: usize) -> usize {
+    voters / 2 + 1
+}
+
+/// Returns whether a primitive drops every message from `sender` to `receiver`.
+fn drops_all(primitive: &FaultPrimitive, sender: Address, receiver: Address) -> bool {
+    match primitive {
+        FaultPrimitive::Link { from, to, fate: link } => {
+            link.loss == Rate::ALWAYS
+                && from.members().contains(&sender)
+                && to.members().contains(&receiver)
+        }
+        FaultPrimitive::Omit { node: targets, way: direction, rate } => {
+            let end = if *direction == Direction::Send { sender } else { receiver };
+            *rate == Rate::ALWAYS && targets.members().contains(&end)
+        }
+        FaultPrimitive::Lie { node: senders, lie: Lie::Withhold { from: receivers } } => {
+            senders.members().contains(&sender) && receivers.members().contains(&receiver)
+        }
+        _ => false,
     }
 }
 
@@ -317,35 +439,55 @@ pub(super) fn impairment_of(primitive: &FaultPrimitive) -> Option<Impairment> {
         }
         FaultPrimitive::Lie { .. } => Impairment::Byzantine,
         FaultPrimitive::Omit { rate, .. } if *rate != Rate::ALWAYS => Impairment::LosesMessages,
-        FaultPrimitive::Link { fate, .. }
-            if client_link(primitive).is_some()
-                && (fate.loss > Rate::NEVER || fate.delay.is_some()) =>
+        // A lossy or slow link to clients alone is a gray failure: the node's peers see nothing.
+        FaultPrimitive::Link { fate: link, .. }
+            if servers_of_client_link(primitive).is_some()
+                && (link.loss > Rate::NEVER || link.delay.is_some()) =>
         {
             Impairment::Gray
         }
         // A link fault lies between two groups, `from` and `to`. Blame no node if the groups are
         // the same size, or if one has no cluster nodes (only clients, for example).
         FaultPrimitive::Link { from, to, .. }
-            if from.members().len() == to.members().len()
-                || [from, to].iter().any(|end| end.members().iter().all(|it| !it.is_node())) =>
+            if from.members().len() == to.members().len() || !has_nodes(from) || !has_nodes(to) =>
         {
             return None;
         }
-        FaultPrimitive::Link { fate, .. } if ![Rate::NEVER, Rate::ALWAYS].contains(&fate.loss) => {
+        // A link that loses every message is a partition, which `Cluster::isolation` detects.
+        FaultPrimitive::Link { fate: link, .. }
+            if link.loss != Rate::NEVER && link.loss != Rate::ALWAYS =>
+        {
             Impairment::LosesMessages
         }
-        FaultPrimitive::Link { fate, .. } if fate.delay.is_some() => Impairment::SlowLinks,
+        FaultPrimitive::Link { fate: link, .. } if link.delay.is_some() => Impairment::SlowLinks,
         _ => return None,
     })
 }
 
+/// Returns the nodes that a primitive targets. For a link, they are the smaller of its two ends.
+pub(super) fn targets_of(primitive: &FaultPrimitive) -> &[Address] {
+    primitive.held().unwrap_or_default()
+}
+
+/// Returns the nodes that suffer the impairment of a primitive, if it causes one.
+fn impaired_by(primitive: &FaultPrimitive) -> &[Address] {
+    servers_of_client_link(primitive).unwrap_or_else(|| targets_of(primitive))
+}
+
 /// Returns the nodes at one end of a link fault, if its other end has only clients.
-fn client_link(primitive: &FaultPrimitive) -> Option<&[Address]> {
+fn servers_of_client_link(primitive: &FaultPrimitive) -> Option<&[Address]> {
     let FaultPrimitive::Link { from, to, .. } = primitive else { return None };
-    let is_clients =
-        |end: &NodeSelector| end.members().iter().all(|it| matches!(it, Address::Client(_)));
-    [(from, to), (to, from)]
-        .iter()
-        .find(|it| is_clients(it.1) && !is_clients(it.0))
-        .map(|it| it.0.members())
+    match (has_only_clients(from), has_only_clients(to)) {
+        (false, true) => Some(from.members()),
+        (true, false) => Some(to.members()),
+        _ => None,
+    }
+}
+
+fn has_nodes(group: &NodeSelector) -> bool {
+    group.members().iter().any(|member| member.is_node())
+}
+
+fn has_only_clients(group: &NodeSelector) -> bool {
+    group.members().iter().all(|member| matches!(member, Address::Client(_)))
 }

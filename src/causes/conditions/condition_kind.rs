@@ -1,16 +1,21 @@
 //! The kinds of abnormal cluster condition, such as a lost quorum, and the failures that each can
 //! explain.
+//!
+//! Each kind has an ID and a [`Relevance`], which `ConditionKind::id_and_relevance` lists. The IDs
+//! appear in JSON output, so they cannot change, and some differ from the standard terms.
+//!
+//! The `rules` log these conditions from a trace, and `render::conditions` turns each into a
+//! sentence. An *oracle* checks one property of a run. An *epoch* is a term, ballot or view.
 
 use std::collections::BTreeSet;
 
 use super::cluster_state::Impairment;
-use super::request_fates::Fate;
+use super::request_fates::AttemptOutcome;
 use crate::oracles::finding_facts::Request;
 use crate::sim::{
-    Address, CallFailure, CorruptionSite, DropReason, FaultId, InstanceEvent, LieKind,
-    ProbeFailure, Role, Span,
+    Address, Awaited, CallFailure, CorruptionSite, DecisionKind, DropReason, InstanceEvent,
+    LieKind, ProbeFailure, Refusal, Role, Span,
 };
-use crate::sim::{Awaited, DecisionKind, Refusal};
 
 /// A kind of abnormal cluster condition, with its details. In the variants' docs, "the node" is the
 /// `node` of the `Fact` that holds this value; any other node mentioned is its `peer`.
@@ -29,7 +34,7 @@ pub(crate) enum ConditionKind {
         unavailable: Vec<(Impairment, Address)>,
     },
     /// A quorum can communicate, but only if it includes a slow or faulty node. `unavailable` lists
-    /// the voters that are out of reach, if a quorum could do without that node but for them.
+    /// the voters that are out of reach, if a quorum would otherwise not need that node.
     ImpairedQuorum {
         impaired: Vec<(Impairment, Address)>,
         unavailable: Vec<(Impairment, Address)>,
@@ -45,142 +50,84 @@ pub(crate) enum ConditionKind {
     },
     /// The node leads or coordinates requests, but can reach only `reachable` voters, which is less
     /// than a quorum.
-    Minority {
-        role: Option<Role>,
-        reachable: usize,
-        needed: usize,
-    },
+    Minority { role: Option<Role>, reachable: usize, needed: usize },
     /// More nodes are faulty than the protocol tolerates.
-    TooManyFaulty {
-        faulty: Vec<Address>,
-        total: usize,
-        tolerated: usize,
-    },
+    TooManyFaulty { faulty: Vec<Address>, total: usize, tolerated: usize },
     /// Two leaders have used membership configurations whose majorities need not overlap.
-    DisjointConfigurations {
-        own: Vec<Address>,
-        other: Vec<Address>,
-    },
+    DisjointConfigurations { own: Vec<Address>, other: Vec<Address> },
     /// The node was removed from the cluster, but starts elections.
     RemovedCandidate,
 
     /// A node that others depend on, such as the leader or the lock service, is impaired.
-    RoleImpaired {
-        role: Role,
-        impairment: Impairment,
-    },
+    RoleImpaired { role: Role, impairment: Impairment },
     /// The node has crashed, and the protocol reacts only after a lease or failure-detection
     /// timeout expires.
-    AwaitingDetection {
-        is_lease: bool,
-    },
+    AwaitingDetection { is_lease: bool },
     /// The node crashes as a later effect of a fault, such as a memory leak.
     LateCrash,
     /// The node is impaired, but its heartbeats still arrive, so it is neither suspected nor
-    /// replaced. `is_temporary` means that it is challenged after all, before it recovers.
-    HeartbeatsArrive {
-        is_temporary: bool,
-    },
-    /// The node runs, but a fault has stretched its timers. So it has sent nothing by the time that the
-    /// peer stops waiting for its next heartbeat.
+    /// replaced. `is_temporary` means that an election or a suspicion follows before it recovers.
+    HeartbeatsArrive { is_temporary: bool },
+    /// The node runs, but a fault has stretched its timers. So it has sent nothing by the time that
+    /// the peer stops waiting for its next heartbeat.
     HeartbeatNotDue,
     /// The node times out on the peer, whose message is waiting in its inbox.
     UnreadMessage,
-    /// The node wins an election. The peer is its predecessor, if that is stopped or cut off.
-    Elected {
-        role: Role,
-        epoch: u64,
-        voters: Vec<Address>,
-    },
+    /// The node wins an election. The peer is its predecessor, if that is stopped or partitioned.
+    Elected { role: Role, epoch: u64, voters: Vec<Address> },
 
     /// The node still serves requests as leader, although another node has replaced it.
-    DeposedLeader {
-        role: Role,
-        epoch: u64,
-        successor_epoch: u64,
-    },
+    DeposedLeader { role: Role, epoch: u64, successor_epoch: u64 },
     /// A write that the node made as the primary of `epoch` reaches a replica of a later epoch.
     /// `is_after_pause` means that the node sent it on resuming.
-    LateWrite {
-        epoch: u64,
-        is_after_pause: bool,
-    },
-    /// The node records a decision. `is_own` means that it concerns the violation being explained.
-    Decided {
-        kind: DecisionKind,
-        is_own: bool,
-        has_request: bool,
-    },
+    LateWrite { epoch: u64, is_after_pause: bool },
+    /// The node records a decision. `concerns_failure` means that it is about the failure being
+    /// explained, and `has_request` that it names a client's request.
+    Decided { kind: DecisionKind, concerns_failure: bool, has_request: bool },
 
     /// Messages from the node to a peer are dropped for this reason.
     Dropped(DropReason),
     /// Messages from the node to a peer take much longer than the `normal` latency.
-    Delayed {
-        normal: Span,
-    },
+    Delayed { normal: Span },
     /// A message that belongs to one of the requests involved in the failure is dropped.
-    RequestMessageLost {
-        request: Request,
-        reason: DropReason,
-    },
+    RequestMessageLost { request: Request, reason: DropReason },
 
     /// The node sends a peer a message whose content a fault has altered.
     Falsified(Option<LieKind>),
     /// The node sends two peers conflicting messages about the same consensus instance, such as one
     /// view and sequence number.
-    Equivocation {
-        position: Vec<(&'static str, u64)>,
-        recipients: [Address; 2],
-    },
+    Equivocation { position: Vec<(&'static str, u64)>, recipients: [Address; 2] },
+    /// A bit flips in the state of the node, or in a message that it sends.
     BitFlip(CorruptionSite),
 
-    /// What became of the attempts of the harmed requests. The size of each event is the index of its
-    /// fate.
-    Attempts(Vec<(Fate, BTreeSet<Address>)>),
+    /// The main outcomes of the attempts of the failed or slow requests, each with the nodes that
+    /// those attempts went to. The `detail` of each event is the index of its outcome.
+    Attempts(Vec<(AttemptOutcome, BTreeSet<Address>)>),
     /// A read returns the value of a write whose client gives up.
     FailedWriteRead,
-    /// The node is sent more in a second than it can handle. The size of each event holds both
-    /// `Rates`. `unavailable` lists the other instances of its service that take no share.
-    OverCapacity {
-        bottleneck: Bottleneck,
-        unavailable: Vec<(Impairment, Address)>,
-    },
+    /// The node is sent more in a second than it can handle. The `detail` of each event packs its
+    /// `Rates`. `unavailable` lists the other instances of its service that cannot share the load.
+    OverCapacity { bottleneck: Bottleneck, unavailable: Vec<(Impairment, Address)> },
     /// The node's queue has filled up, and has not drained yet.
     QueueFull,
-    /// Requests to the node from a client or another service time out.
-    Timeouts {
-        impairment: Option<Impairment>,
-        is_cut: bool,
-        timeout: Span,
-    },
+    /// Requests to the node from a client or another service time out. `is_partitioned` means that
+    /// a partition separates the two.
+    Timeouts { impairment: Option<Impairment>, is_partitioned: bool, timeout: Span },
     /// The node responds to a caller much more slowly than it did before the first fault.
-    SlowResponses {
-        impairment: Option<Impairment>,
-        normal: Span,
-    },
+    SlowResponses { impairment: Option<Impairment>, normal: Span },
     /// A call to the node times out after `caller_timeout`, while the node is still waiting for its
     /// own call to a dependency, whose timeout is `callee_timeout`.
-    StillWaiting {
-        caller_timeout: Span,
-        callee_timeout: Span,
-    },
+    StillWaiting { caller_timeout: Span, callee_timeout: Span },
     /// The node finishes a request long after its caller has timed out.
     WastedWork,
     /// All of the node's workers are blocked on outgoing calls, most of them to one dependency.
-    WorkersBlocked {
-        workers: u32,
-    },
-    /// A request suffers at the node while calls wait for the node's pool of `connections` to the
-    /// peer.
-    PoolWait {
-        connections: u32,
-    },
+    WorkersBlocked { workers: u32 },
+    /// A request is slow or fails at the node while calls wait for the node's pool of
+    /// `connections` to the peer.
+    PoolWait { connections: u32 },
     /// Calls to the node fail for a reason other than a timeout. `is_origin` is false if the node
     /// only propagates a dependency's failure.
-    CallsFail {
-        reason: CallFailure,
-        is_origin: bool,
-    },
+    CallsFail { reason: CallFailure, is_origin: bool },
     /// Requests queue at the node because its workers are busy with their own work, not blocked on
     /// a dependency.
     Queueing,
@@ -188,15 +135,11 @@ pub(crate) enum ConditionKind {
     /// sends it a disproportionate share of the traffic.
     AttractsTraffic,
     /// The node skips an optional dependency, or uses a fallback in its place.
-    DependencySkipped {
-        has_fallback: bool,
-    },
+    DependencySkipped { has_fallback: bool },
     /// A service instance is restarted, is added by the autoscaler, or is still starting up.
     InstanceChange(InstanceEvent),
     /// The request rate rises well above `normal`, the requests per second before the first fault.
-    LoadRise {
-        normal: u64,
-    },
+    LoadRise { normal: u64 },
     /// The node retries requests while its request rate is already far above normal (a retry
     /// storm).
     Retries,
@@ -209,13 +152,12 @@ pub(crate) enum ConditionKind {
     /// The node is running, but fails its health check for this reason.
     OutOfRotation(ProbeFailure),
 
+    /// The node loses writes that it had made to its disk.
     DiskLoss,
     /// The node crashes because its disk is full.
     DiskFull,
     /// The node lost its disk state and then voted for another node in an election.
-    VoteAfterDiskLoss {
-        epoch: u64,
-    },
+    VoteAfterDiskLoss { epoch: u64 },
     /// The node's clock jumps by this many microseconds.
     ClockJump(i64),
     /// The node's clock runs fast or slow by this many parts per million.
@@ -223,35 +165,19 @@ pub(crate) enum ConditionKind {
     /// The node's clock has fallen behind, and it relies on a lease that another node now holds.
     LeaseOverrun,
     /// The node served the read that violated a guarantee. `write` wrote the value, if any did.
-    BadRead {
-        read: Request,
-        key: u64,
-        value: Option<u64>,
-        write: Option<Request>,
-    },
+    BadRead { read: Request, key: u64, value: Option<u64>, write: Option<Request> },
     /// The client of `read` gets the value of `write`, which has still not been acknowledged when a
     /// later read misses it.
-    UnfinishedWrite {
-        write: Request,
-        read: Request,
-    },
+    UnfinishedWrite { write: Request, read: Request },
     /// The write `newer` began after `older` had completed, but received a lower timestamp.
-    TimestampsReversed {
-        newer: Request,
-        older: Request,
-    },
-    /// A retry made a write take effect a second time.
-    AppliedTwice {
-        write: Request,
-        is_restamped: bool,
-    },
+    TimestampsReversed { newer: Request, older: Request },
+    /// A retry made a write take effect a second time: with a new timestamp if `is_restamped`,
+    /// and otherwise in a second log slot.
+    AppliedTwice { write: Request, is_restamped: bool },
 
     /// The node is the first to commit, or the first to abort, a transaction involved in the
     /// failure.
-    TransactionOutcome {
-        transaction: Request,
-        commit: bool,
-    },
+    TransactionOutcome { transaction: Request, commit: bool },
     /// The peer asks the node about a transaction on which it has not voted, so it aborts.
     AbortsUnvoted(Request),
 
@@ -306,198 +232,119 @@ pub(crate) enum Importance {
     Minor,
 }
 
-pub(crate) type Relevance = (ExplainedFailures, Importance);
+/// Which failures a kind of condition can explain, and how prominently.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Relevance {
+    pub explains: ExplainedFailures,
+    pub importance: Importance,
+}
+
+pub(super) const fn safety(importance: Importance) -> Relevance {
+    Relevance { explains: ExplainedFailures::Safety, importance }
+}
+
+pub(super) const fn liveness(importance: Importance) -> Relevance {
+    Relevance { explains: ExplainedFailures::Liveness, importance }
+}
+
+pub(super) const fn both(importance: Importance) -> Relevance {
+    Relevance { explains: ExplainedFailures::Both, importance }
+}
 
 /// The IDs of the conditions that have a standard fix.
 pub(crate) const POOL_WAIT: &str = "pool wait";
 pub(crate) const IN_ROTATION: &str = "in rotation";
-
-/// The relevance of a condition that is a key cause of slow or failed requests.
-const OUTAGE_RELEVANCE: Relevance = (ExplainedFailures::Liveness, Importance::Key);
-
-const fn failure_id(why: CallFailure) -> &'static str {
-    match why {
-        CallFailure::BreakerOpen | CallFailure::NoInstance => "fails fast",
-        CallFailure::Refused | CallFailure::ConnectionLimit => "refused connections",
-
-        CallFailure::Deadline => "deadline exceeded",
-        _ => "error responses",
-    }
-}
-
-const fn attempts_id(fates: &[(Fate, BTreeSet<Address>)]) -> &'static str {
-    match fates {
-        [(Fate::TimedOut(_), _), ..] => "asked in vain",
-        [(Fate::Unharmed, _)] => "slow answer",
-        _ => "failed attempts",
-    }
-}
-
-#[rustfmt::skip]
-const fn describe_decision(kind: DecisionKind) -> (&'static str, Relevance) {
-    use ExplainedFailures::{Both, Liveness, Safety};
-    use Importance::{Deciding, Key, Minor, Supporting};
-    use {Awaited as A, DecisionKind as D};
-    match kind {
-        D::TimesOut(A::Leader, _) => ("leader timeout", (Liveness, Key)),
-        D::TimesOut(A::Votes | A::PreVotes | A::Promises | A::Acceptances, _) =>
-            ("election timeout", (Liveness, Supporting)),
-        D::TimesOut(A::TransactionVotes, _) => ("missing vote", (Liveness, Deciding)),
-        D::TimesOut(A::PreCommitAcks, _) => ("missing ack", (Both, Key)),
-        D::TimesOut(A::Replies, _) => ("too few replies", (Liveness, Key)),
-        D::TooFewReplies { .. } => ("too few replies", (Liveness, Supporting)),
-        D::TimesOut(A::View, _) => ("view timeout", (Liveness, Deciding)),
-        D::TimesOut(A::Execution | A::NewView, _) => ("view timeout", (Liveness, Key)),
-        D::TimesOut(A::Proposal, _) => ("round timeout", (Liveness, Deciding)),
-        D::TimesOut(A::Precommits, _) => ("round timeout", (Liveness, Key)),
-        D::TimesOut(A::Ack, _) => ("probe timeout", (Both, Key)),
-        D::TimesOut(A::Refutation | A::Heartbeat, _) | D::PhiExceeded(_) =>
-            ("detector timeout", (Both, Deciding)),
-        D::TimesOut(A::LeaseRenewal, _) => ("lease freed", (Both, Supporting)),
-        D::LeaseExpires => ("lease expired", (Both, Key)),
-        D::RefusesVote(_, Refusal::LogBehind) => ("vote refused", (Liveness, Supporting)),
-        D::SplitsVote(_) => ("split vote", (Liveness, Deciding)),
-        D::LosesQuorum | D::StepsDown(_) => ("gave up the lead", (Liveness, Key)),
-        D::Preempted(_) => ("duel", (Liveness, Key)),
-        D::Discards { was_committed: true, .. } => ("entries discarded", (Safety, Key)),
-        D::Discards { .. } => ("entries discarded", (Both, Supporting)),
-        D::Adopts { .. } => ("value adopted", (Both, Key)),
-        D::ProposesOwn { .. } => ("value proposed", (Safety, Deciding)),
-        D::RecoversLog { .. } | D::SkipsCatchUp => ("log recovered", (Safety, Key)),
-        D::CountsOldEntry { commits: true } | D::LowBallot { accepts: true, .. } | D::FoundsCluster
-        | D::LearnsWithoutQuorum(_) | D::AcceptsStalePrimary { .. } => ("rule off", (Safety, Deciding)),
-        D::ReadsLocally { .. } => ("local read", (Safety, Deciding)),
-        D::AcknowledgesEarly => ("early acknowledgement", (Safety, Deciding)),
-        D::ReadsUnsettled => ("unsettled read", (Safety, Deciding)),
-        D::SloppyAnswer { .. } => ("sloppy answer", (Both, Deciding)),
-        D::KeyLocked(_) => ("votes no", (Liveness, Supporting)),
-        D::ReadWaitsForLock(_) => ("read blocked", (Liveness, Supporting)),
-        D::StaysInDoubt(_) => ("stays in doubt", (Liveness, Key)),
-        D::DecidesHeuristically(_) | D::Terminates { commit: false } =>
-            ("decided alone", (Safety, Deciding)),
-        D::Terminates { .. } => ("committed alone", (Safety, Deciding)),
-        D::PresumesAbort(_) => ("presumed abort", (Safety, Key)),
-        D::StartsTermination(_) => ("termination", (Both, Supporting)),
-        D::ForwardsRequest(_) => ("request forwarded", (Liveness, Deciding)),
-        D::SeesConflictingVote(_) | D::KeepsLock(_) => ("conflicting vote", (Liveness, Supporting)),
-        D::Retreats { .. } | D::SeesTwoOrders(_) => ("retreat", (Safety, Deciding)),
-        D::DropsRumour(_) => ("rumour dropped", (Liveness, Deciding)),
-        D::ForgetsDelete { .. } => ("forgotten delete", (Safety, Deciding)),
-        D::CacheExpires => ("cache expired", (Liveness, Deciding)),
-        _ => ("protocol decision", (Liveness, Minor)),
-    }
-}
-
-const fn describe_drop(reason: DropReason) -> (&'static str, Relevance) {
-    use ExplainedFailures::Both;
-    match reason {
-        DropReason::Down => ("away", (Both, Importance::Supporting)),
-        DropReason::Network => ("background loss", (Both, Importance::Minor)),
-        DropReason::Fault(_) => ("dropped messages", (Both, Importance::Supporting)),
-        _ => ("discarded messages", (Both, Importance::Supporting)),
-    }
-}
-
-const fn describe_instance(event: InstanceEvent) -> (&'static str, Relevance) {
-    match event {
-        InstanceEvent::Restarted(ProbeFailure::Starting) => {
-            ("crash loop", (ExplainedFailures::Liveness, Importance::Deciding))
-        }
-        InstanceEvent::Restarted(_) => {
-            ("liveness restart", (ExplainedFailures::Liveness, Importance::Deciding))
-        }
-        InstanceEvent::Starting => {
-            ("start-up", (ExplainedFailures::Liveness, Importance::Supporting))
-        }
-        InstanceEvent::Standby => ("scale-down", OUTAGE_RELEVANCE),
-        _ => ("autoscaling", OUTAGE_RELEVANCE),
-    }
-}
 
 impl ConditionKind {
     /// Returns the condition's ID in JSON output (which must stay stable), the failures that it can
     /// explain, and its importance.
     #[rustfmt::skip]
     #[expect(clippy::too_many_lines, reason = "one row for each kind")]
-    pub const fn id_and_relevance(&self) -> (&'static str, Relevance) {
-        use ExplainedFailures::{Both, Liveness, Safety};
+    const fn id_and_relevance(&self) -> (&'static str, Relevance) {
         use Importance::{Deciding, Key, Supporting};
         match self {
-            Self::Decided { kind, .. } => describe_decision(*kind),
-            Self::Reported(property, profile) => (property, *profile),
+            Self::Decided { kind, .. } => classify_decision(*kind),
+            Self::Reported(property, relevance) => (property, *relevance),
+            // The protocol needs every node, as a commit protocol does.
             Self::QuorumLost { total, needed, .. } if *total == *needed =>
-                ("missing node", (Liveness, Deciding)),
-            Self::QuorumLost { .. } => ("no quorum", (Liveness, Deciding)),
+                ("missing node", liveness(Deciding)),
+            Self::QuorumLost { .. } => ("no quorum", liveness(Deciding)),
             Self::ImpairedQuorum { impaired, .. }
                 if matches!(impaired.as_slice(), [(Impairment::Byzantine, _), ..]) =>
-                ("impaired quorum", OUTAGE_RELEVANCE),
+                ("impaired quorum", liveness(Key)),
             Self::ImpairedQuorum { .. } | Self::WeakLink { .. } =>
-                ("impaired quorum", (Liveness, Deciding)),
-            Self::Minority { .. } => ("cut apart", (Both, Key)),
-            Self::TooManyFaulty { .. } => ("too many faulty", (Both, Key)),
-            Self::DisjointConfigurations { .. } => ("two lists of members", (Safety, Deciding)),
-            Self::RemovedCandidate => ("old list of members", (Liveness, Deciding)),
-            Self::RoleImpaired { .. } => ("impaired role", (Both, Key)),
-            Self::HeartbeatsArrive { .. } => ("still heard", (Liveness, Deciding)),
-            Self::UnreadMessage => ("unread message", (Both, Deciding)),
-            Self::HeartbeatNotDue => ("late heartbeat", (Both, Deciding)),
-            Self::AwaitingDetection { .. } => ("detection delay", (Liveness, Deciding)),
-            Self::LateCrash => ("crash", (Both, Key)),
-            Self::Elected { .. } => ("elected", (Both, Supporting)),
-            Self::DeposedLeader { .. } => ("deposed leader", (Safety, Deciding)),
-            Self::LateWrite { .. } => ("late write", (Safety, Key)),
-            Self::Dropped(reason) => describe_drop(*reason),
-            Self::Delayed { .. } => ("overdue message", (Both, Supporting)),
-            Self::RequestMessageLost { .. } => ("missed write", (Both, Key)),
-            Self::Falsified(_) => ("false word", (Both, Deciding)),
-            Self::Equivocation { .. } => ("disagreement", (Both, Deciding)),
-            Self::BitFlip(_) => ("bit flip", (Both, Deciding)),
-            Self::Attempts(fates) => (attempts_id(fates.as_slice()), OUTAGE_RELEVANCE),
-            Self::FailedWriteRead => ("failed write is read", OUTAGE_RELEVANCE),
+                ("impaired quorum", liveness(Deciding)),
+            Self::Minority { .. } => ("cut apart", both(Key)),
+            Self::TooManyFaulty { .. } => ("too many faulty", both(Key)),
+            Self::DisjointConfigurations { .. } => ("two lists of members", safety(Deciding)),
+            Self::RemovedCandidate => ("old list of members", liveness(Deciding)),
+            Self::RoleImpaired { .. } => ("impaired role", both(Key)),
+            Self::HeartbeatsArrive { .. } => ("still heard", liveness(Deciding)),
+            Self::UnreadMessage => ("unread message", both(Deciding)),
+            Self::HeartbeatNotDue => ("late heartbeat", both(Deciding)),
+            Self::AwaitingDetection { .. } => ("detection delay", liveness(Deciding)),
+            Self::LateCrash => ("crash", both(Key)),
+            Self::Elected { .. } => ("elected", both(Supporting)),
+            Self::DeposedLeader { .. } => ("deposed leader", safety(Deciding)),
+            Self::LateWrite { .. } => ("late write", safety(Key)),
+            Self::Dropped(reason) => classify_drop(*reason),
+            Self::Delayed { .. } => ("overdue message", both(Supporting)),
+            Self::RequestMessageLost { .. } => ("missed write", both(Key)),
+            Self::Falsified(_) => ("false word", both(Deciding)),
+            Self::Equivocation { .. } => ("disagreement", both(Deciding)),
+            Self::BitFlip(_) => ("bit flip", both(Deciding)),
+            Self::Attempts(outcomes) => (attempts_id(outcomes.as_slice()), liveness(Key)),
+            Self::FailedWriteRead => ("failed write is read", liveness(Key)),
             Self::OverCapacity { bottleneck: Bottleneck::Requests | Bottleneck::Consumers, .. } =>
-                ("over capacity", (Liveness, Deciding)),
-            Self::OverCapacity { .. } => ("over capacity", OUTAGE_RELEVANCE),
-            Self::QueueFull => ("overloaded", OUTAGE_RELEVANCE),
-            Self::Timeouts { impairment: None, is_cut: false, .. } => ("asked in vain", (Liveness, Supporting)),
-            Self::Timeouts { .. } => ("asked in vain", OUTAGE_RELEVANCE),
-            Self::SlowResponses { impairment: None, .. } => ("slow answer", (Liveness, Supporting)),
-            Self::SlowResponses { .. } => ("slow answer", OUTAGE_RELEVANCE),
-            Self::CallsFail { is_origin: false, .. } => ("error responses", OUTAGE_RELEVANCE),
+                ("over capacity", liveness(Deciding)),
+            Self::OverCapacity { .. } => ("over capacity", liveness(Key)),
+            Self::QueueFull => ("overloaded", liveness(Key)),
+            Self::Timeouts { impairment: None, is_partitioned: false, .. } => ("asked in vain", liveness(Supporting)),
+            Self::Timeouts { .. } => ("asked in vain", liveness(Key)),
+            Self::SlowResponses { impairment: None, .. } => ("slow answer", liveness(Supporting)),
+            Self::SlowResponses { .. } => ("slow answer", liveness(Key)),
+            Self::CallsFail { is_origin: false, .. } => ("error responses", liveness(Key)),
             Self::CallsFail { reason: CallFailure::PoolTimeout, .. } =>
-                ("pool timeouts", (Liveness, Deciding)),
-            Self::CallsFail { reason, .. } => (failure_id(*reason), OUTAGE_RELEVANCE),
-            Self::Queueing => ("queueing", OUTAGE_RELEVANCE),
-            Self::AttractsTraffic => ("traffic black hole", (Liveness, Deciding)),
-            Self::DependencySkipped { .. } => ("missing dependency", OUTAGE_RELEVANCE),
-            Self::InstanceChange(event) => describe_instance(*event),
-            Self::LoadRise { .. } => ("load rise", OUTAGE_RELEVANCE),
-            Self::Retries => ("retries", (Liveness, Deciding)),
-            Self::StillWaiting { .. } => ("still waiting", (Liveness, Supporting)),
-            Self::WastedWork => ("wasted work", OUTAGE_RELEVANCE),
-            Self::BreakerOpens => ("breaker open", (Liveness, Supporting)),
-            Self::WorkersBlocked { .. } => ("workers wait", (Liveness, Deciding)),
-            Self::PoolWait { .. } => (POOL_WAIT, OUTAGE_RELEVANCE),
-            Self::InRotation(..) => (IN_ROTATION, (Liveness, Deciding)),
-            Self::ReportedInRotation => ("reported in rotation", OUTAGE_RELEVANCE),
-            Self::OutOfRotation(_) => ("out of rotation", (Liveness, Deciding)),
-            Self::DiskFull => ("disk full", (Liveness, Deciding)),
-            Self::DiskLoss => ("forgotten writes", (Both, Key)),
-            Self::VoteAfterDiskLoss { .. } => ("vote after disk loss", (Safety, Deciding)),
-            Self::ClockJump(_) | Self::ClockDrift(_) => ("wrong clock", (Both, Supporting)),
-            Self::LeaseOverrun => ("wrong clock", (Safety, Deciding)),
-            Self::BadRead { write: None, value: Some(_), .. } => ("false answer", (Safety, Key)),
-            Self::BadRead { .. } => ("old copy", (Safety, Key)),
-            Self::UnfinishedWrite { .. } => ("unfinished write", (Safety, Deciding)),
-            Self::TimestampsReversed { .. } => ("reversed timestamps", (Safety, Deciding)),
-            Self::AppliedTwice { .. } => ("applied twice", (Safety, Deciding)),
-            Self::TransactionOutcome { .. } => ("transaction outcome", (Both, Key)),
-            Self::AbortsUnvoted(_) => ("abort before voting", (Liveness, Deciding)),
-            Self::OtherEvent(..) => ("protocol event", (Both, Supporting)),
+                ("pool timeouts", liveness(Deciding)),
+            Self::CallsFail { reason, .. } => (call_failure_id(*reason), liveness(Key)),
+            Self::Queueing => ("queueing", liveness(Key)),
+            Self::AttractsTraffic => ("traffic black hole", liveness(Deciding)),
+            Self::DependencySkipped { .. } => ("missing dependency", liveness(Key)),
+            Self::InstanceChange(event) => classify_instance(*event),
+            Self::LoadRise { .. } => ("load rise", liveness(Key)),
+            Self::Retries => ("retries", liveness(Deciding)),
+            Self::StillWaiting { .. } => ("still waiting", liveness(Supporting)),
+            Self::WastedWork => ("wasted work", liveness(Key)),
+            Self::BreakerOpens => ("breaker open", liveness(Supporting)),
+            Self::WorkersBlocked { .. } => ("workers wait", liveness(Deciding)),
+            Self::PoolWait { .. } => (POOL_WAIT, liveness(Key)),
+            Self::InRotation(..) => (IN_ROTATION, liveness(Deciding)),
+            Self::ReportedInRotation => ("reported in rotation", liveness(Key)),
+            Self::OutOfRotation(_) => ("out of rotation", liveness(Deciding)),
+            Self::DiskFull => ("disk full", liveness(Deciding)),
+            Self::DiskLoss => ("forgotten writes", both(Key)),
+            Self::VoteAfterDiskLoss { .. } => ("vote after disk loss", safety(Deciding)),
+            Self::ClockJump(_) | Self::ClockDrift(_) => ("wrong clock", both(Supporting)),
+            Self::LeaseOverrun => ("wrong clock", safety(Deciding)),
+            Self::BadRead { write: None, value: Some(_), .. } => ("false answer", safety(Key)),
+            Self::BadRead { .. } => ("old copy", safety(Key)),
+            Self::UnfinishedWrite { .. } => ("unfinished write", safety(Deciding)),
+            Self::TimestampsReversed { .. } => ("reversed timestamps", safety(Deciding)),
+            Self::AppliedTwice { .. } => ("applied twice", safety(Deciding)),
+            Self::TransactionOutcome { .. } => ("transaction outcome", both(Key)),
+            Self::AbortsUnvoted(_) => ("abort before voting", liveness(Deciding)),
+            Self::OtherEvent(..) => ("protocol event", both(Supporting)),
         }
     }
 
     pub const fn id(&self) -> &'static str {
-        self.id_and_relevance().0
+        let (id, _) = self.id_and_relevance();
+        id
+    }
+
+    pub const fn relevance(&self) -> Relevance {
+        let (_, relevance) = self.id_and_relevance();
+        relevance
     }
 
     /// Returns the minimum number of occurrences for this kind of condition to appear in an
@@ -510,47 +357,13 @@ impl ConditionKind {
             | Self::StillWaiting { .. }
             | Self::WastedWork => 3,
             Self::Dropped(DropReason::Down) => 5,
-
             _ => 0,
         }
     }
 
-    /// Returns whether the condition is the direct effect of a fault other than `faults`. `targets`
-    /// holds the nodes that `faults` affected.
-    pub fn is_of_other_fault(
-        &self,
-        (node, peer): (Option<Address>, Option<Address>),
-        (faults, targets): (&BTreeSet<FaultId>, &BTreeSet<Address>),
-    ) -> bool {
-        let is_other = |node: Option<Address>| node.is_some_and(|node| !targets.contains(&node));
-        match self {
-            Self::Dropped(reason) | ConditionKind::RequestMessageLost { reason, .. } => {
-                match reason {
-                    DropReason::Fault(fault) => !faults.contains(fault),
-                    DropReason::Down => is_other(peer),
-                    DropReason::Checksum => is_other(node) && is_other(peer),
-                    _ => false,
-                }
-            }
-            Self::ImpairedQuorum { impaired, .. } => impaired.iter().any(|it| is_other(Some(it.1))),
-            Self::TooManyFaulty { faulty, tolerated, .. } => {
-                faulty.iter().filter(|node| targets.contains(node)).count() <= *tolerated
-            }
-            Self::RoleImpaired { .. }
-            | Self::HeartbeatsArrive { .. }
-            | Self::AwaitingDetection { .. }
-            | Self::InRotation(..)
-            | Self::ReportedInRotation
-            | Self::AttractsTraffic
-            | Self::Timeouts { impairment: Some(_), is_cut: false, .. }
-            | Self::Falsified(_)
-            | Self::Equivocation { .. }
-            | Self::BitFlip(_)
-            | Self::DiskFull
-            | Self::DiskLoss
-            | Self::SlowResponses { impairment: Some(_), .. } => is_other(node),
-            _ => false,
-        }
+    /// Returns whether the condition is a read of a value that no client wrote.
+    pub const fn is_invented_read(&self) -> bool {
+        matches!(self, Self::BadRead { value: Some(_), write: None, .. })
     }
 
     /// Returns whether the condition mostly repeats what the fault or an outage already says.
@@ -577,13 +390,15 @@ impl ConditionKind {
         )
     }
 
-    /// Returns whether this follows many a crash or partition, and seldom holds up more than a few
-    /// requests.
+    /// Returns whether the condition often follows a crash or partition, but seldom delays more
+    /// than a few requests.
     pub fn is_common_side_effect(&self) -> bool {
         matches!(self, Self::DiskLoss | Self::Reported("in doubt", _))
     }
 
-    /// Returns whether each occurrence affects one message or one order, and not the whole node.
+    /// Returns whether each occurrence affects one message, or one order of a Byzantine general,
+    /// and not the whole node. That message may belong to any request. By contrast,
+    /// `is_about_one_request` holds only for the requests of the failure.
     pub const fn concerns_one_request(&self) -> bool {
         use DecisionKind as D;
         matches!(
@@ -609,22 +424,115 @@ impl ConditionKind {
                 | Self::AttractsTraffic
                 | Self::OtherEvent(_)
                 | Self::Decided { .. }
-        ) && !self.is_evidence()
+        ) && !self.is_about_one_request()
     }
 
     /// Returns whether the condition concerns one specific request involved in the failure. Such
     /// conditions are not compared with a rerun, in which different requests would be involved.
-    pub const fn is_evidence(&self) -> bool {
+    pub const fn is_about_one_request(&self) -> bool {
         matches!(
             self,
-            Self::Decided { is_own: true, .. }
+            Self::Decided { concerns_failure: true, .. }
                 | Self::RequestMessageLost { .. }
-                | ConditionKind::BadRead { .. }
-                | ConditionKind::UnfinishedWrite { .. }
-                | ConditionKind::TimestampsReversed { .. }
-                | ConditionKind::AppliedTwice { .. }
-                | ConditionKind::TransactionOutcome { .. }
-                | ConditionKind::AbortsUnvoted(_)
+                | Self::BadRead { .. }
+                | Self::UnfinishedWrite { .. }
+                | Self::TimestampsReversed { .. }
+                | Self::AppliedTwice { .. }
+                | Self::TransactionOutcome { .. }
+                | Self::AbortsUnvoted(_)
         )
+    }
+}
+
+const fn call_failure_id(reason: CallFailure) -> &'static str {
+    match reason {
+        CallFailure::BreakerOpen | CallFailure::NoInstance => "fails fast",
+        CallFailure::Refused | CallFailure::ConnectionLimit => "refused connections",
+        CallFailure::Deadline => "deadline exceeded",
+        _ => "error responses",
+    }
+}
+
+/// Returns the ID of an `Attempts` condition, which depends on its first (main) outcome.
+const fn attempts_id(outcomes: &[(AttemptOutcome, BTreeSet<Address>)]) -> &'static str {
+    match outcomes {
+        [(AttemptOutcome::TimedOut(_), _), ..] => "asked in vain",
+        [(AttemptOutcome::Unharmed, _)] => "slow answer",
+        _ => "failed attempts",
+    }
+}
+
+#[rustfmt::skip]
+const fn classify_decision(kind: DecisionKind) -> (&'static str, Relevance) {
+    use Importance::{Deciding, Key, Minor, Supporting};
+    use {Awaited as A, DecisionKind as D};
+    match kind {
+        D::TimesOut(A::Leader, _) => ("leader timeout", liveness(Key)),
+        D::TimesOut(A::Votes | A::PreVotes | A::Promises | A::Acceptances, _) =>
+            ("election timeout", liveness(Supporting)),
+        D::TimesOut(A::TransactionVotes, _) => ("missing vote", liveness(Deciding)),
+        D::TimesOut(A::PreCommitAcks, _) => ("missing ack", both(Key)),
+        D::TimesOut(A::Replies, _) => ("too few replies", liveness(Key)),
+        D::TooFewReplies { .. } => ("too few replies", liveness(Supporting)),
+        D::TimesOut(A::View, _) => ("view timeout", liveness(Deciding)),
+        D::TimesOut(A::Execution | A::NewView, _) => ("view timeout", liveness(Key)),
+        D::TimesOut(A::Proposal, _) => ("round timeout", liveness(Deciding)),
+        D::TimesOut(A::Precommits, _) => ("round timeout", liveness(Key)),
+        D::TimesOut(A::Ack, _) => ("probe timeout", both(Key)),
+        D::TimesOut(A::Refutation | A::Heartbeat, _) | D::PhiExceeded(_) =>
+            ("detector timeout", both(Deciding)),
+        D::TimesOut(A::LeaseRenewal, _) => ("lease freed", both(Supporting)),
+        D::LeaseExpires => ("lease expired", both(Key)),
+        D::RefusesVote(_, Refusal::LogBehind) => ("vote refused", liveness(Supporting)),
+        D::SplitsVote(_) => ("split vote", liveness(Deciding)),
+        D::LosesQuorum | D::StepsDown(_) => ("gave up the lead", liveness(Key)),
+        D::Preempted(_) => ("duel", liveness(Key)),
+        D::Discards { was_committed: true, .. } => ("entries discarded", safety(Key)),
+        D::Discards { .. } => ("entries discarded", both(Supporting)),
+        D::Adopts { .. } => ("value adopted", both(Key)),
+        D::ProposesOwn { .. } => ("value proposed", safety(Deciding)),
+        D::RecoversLog { .. } | D::SkipsCatchUp => ("log recovered", safety(Key)),
+        D::CountsOldEntry { commits: true } | D::LowBallot { accepts: true, .. } | D::FoundsCluster
+        | D::LearnsWithoutQuorum(_) | D::AcceptsStalePrimary { .. } => ("rule off", safety(Deciding)),
+        D::ReadsLocally { .. } => ("local read", safety(Deciding)),
+        D::AcknowledgesEarly => ("early acknowledgement", safety(Deciding)),
+        D::ReadsUnsettled => ("unsettled read", safety(Deciding)),
+        D::SloppyAnswer { .. } => ("sloppy answer", both(Deciding)),
+        D::KeyLocked(_) => ("votes no", liveness(Supporting)),
+        D::ReadWaitsForLock(_) => ("read blocked", liveness(Supporting)),
+        D::StaysInDoubt(_) => ("stays in doubt", liveness(Key)),
+        D::DecidesHeuristically(_) | D::Terminates { commit: false } =>
+            ("decided alone", safety(Deciding)),
+        D::Terminates { .. } => ("committed alone", safety(Deciding)),
+        D::PresumesAbort(_) => ("presumed abort", safety(Key)),
+        D::StartsTermination(_) => ("termination", both(Supporting)),
+        D::ForwardsRequest(_) => ("request forwarded", liveness(Deciding)),
+        D::SeesConflictingVote(_) | D::KeepsLock(_) => ("conflicting vote", liveness(Supporting)),
+        D::Retreats { .. } | D::SeesTwoOrders(_) => ("retreat", safety(Deciding)),
+        D::DropsRumour(_) => ("rumour dropped", liveness(Deciding)),
+        D::ForgetsDelete { .. } => ("forgotten delete", safety(Deciding)),
+        D::CacheExpires => ("cache expired", liveness(Deciding)),
+        _ => ("protocol decision", liveness(Minor)),
+    }
+}
+
+const fn classify_drop(reason: DropReason) -> (&'static str, Relevance) {
+    use Importance::{Minor, Supporting};
+    match reason {
+        DropReason::Down => ("away", both(Supporting)),
+        DropReason::Network => ("background loss", both(Minor)),
+        DropReason::Fault(_) => ("dropped messages", both(Supporting)),
+        _ => ("discarded messages", both(Supporting)),
+    }
+}
+
+const fn classify_instance(event: InstanceEvent) -> (&'static str, Relevance) {
+    use Importance::{Deciding, Key, Supporting};
+    match event {
+        InstanceEvent::Restarted(ProbeFailure::Starting) => ("crash loop", liveness(Deciding)),
+        InstanceEvent::Restarted(_) => ("liveness restart", liveness(Deciding)),
+        InstanceEvent::Starting => ("start-up", liveness(Supporting)),
+        InstanceEvent::Standby => ("scale-down", liveness(Key)),
+        _ => ("autoscaling", liveness(Key)),
     }
 }

@@ -1,19 +1,25 @@
-//! A log of the abnormal conditions (such as a lost quorum) in a run, each with the trace records
-//! that support it.
+//! A log of the abnormal conditions in a run, each with the trace records that support it.
+//!
+//! A [`Condition`] is a [`Fact`], which says what was wrong and where, and its timing. It is either
+//! a [`State`] that lasts for a period, such as a lost quorum, or a [`Series`] of separate events,
+//! such as the messages dropped on one link.
 
 use std::collections::BTreeMap;
 
 use super::condition_kind::ConditionKind;
+use super::periods::Period;
 use crate::oracles::Finding;
 use crate::oracles::finding_facts::Request;
-use crate::sim::CallId;
-use crate::sim::{Address, EventId, FaultId, Instant, Record, Span};
+use crate::sim::{Address, CallId, EventId, FaultId, Instant, Record, Span};
 
 /// Occurrences of the same event that are at most this far apart belong to one series.
 const MERGE_GAP_MAX: Span = Span::secs(2);
 /// Maximum number of conditions in a log, which bounds its memory. Later ones are ignored.
 const CONDITIONS_MAX: usize = 100_000;
-/// The size of an event whose message carries a request or a value of the failure.
+/// The extent of one event of a series, which counts as much as a state that lasts 1 ms.
+const EVENT_EXTENT: u64 = 1_000;
+/// The `Occurrence::detail` of an event whose message carries a request or a value of the failure
+/// that is being explained.
 pub(super) const ABOUT_FAILURE: u64 = u64::MAX;
 
 /// The kind of an abnormal condition and the nodes that it concerns, without its timing.
@@ -74,12 +80,20 @@ pub(crate) struct State {
     pub finding: Option<Box<Finding>>,
 }
 
+impl State {
+    /// Returns when the state held. If it has not ended, the period lasts until `default_end`.
+    pub fn period(&self, default_end: Instant) -> Period {
+        Period { start: self.from.at, end: self.to.map_or(default_end, |to| to.at) }
+    }
+}
+
 /// One event of a series.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Occurrence {
     pub record: Citation,
-    /// A measurement, such as a delay in microseconds, or the `request_key` of a decision, or 0.
-    pub size: u64,
+    /// A number whose meaning depends on the kind of condition: a measurement such as a delay in
+    /// microseconds, the `request_key` of a decision, or 0 if there is none.
+    pub detail: u64,
 }
 
 /// A fact that is true of each of some events, and says nothing about the time between them.
@@ -147,32 +161,40 @@ impl Condition {
     }
 
     /// Measures how much of this condition falls between `begin` and `end`: for a state its
-    /// duration in microseconds, and for a series 1000 times its number of events.
-    pub fn extent(&self, (begin, end): (Instant, Instant)) -> u64 {
-        let until = match &self.support {
-            Support::State(state) => state.to.map_or(end, |to| to.at),
-            Support::Series(series) => series.last().at,
+    /// duration in microseconds, and for a series `EVENT_EXTENT` for each event. Returns 0 only if
+    /// the condition lies entirely outside that period.
+    pub fn extent(&self, Period { start: begin, end }: Period) -> u64 {
+        let Period { start: from, end: to } = match &self.support {
+            Support::State(state) => state.period(end),
+            Support::Series(series) => Period { start: series.began, end: series.last().at },
         };
-        if self.began() > end || until < begin {
+        if from > end || to < begin {
             return 0;
         }
-        let events = self.events();
-        let [earlier, through] = [
-            events.partition_point(|it| it.record.at < begin),
-            events.partition_point(|it| it.record.at <= end),
-        ];
-        match self.support {
-            Support::State(_) => until.min(end).since(self.began().max(begin)).0 + 1,
-            Support::Series(_) => through.saturating_sub(earlier).max(1) as u64 * 1_000,
+        match &self.support {
+            // Add 1, so that even a state without duration has an extent.
+            Support::State(_) => to.min(end).since(from.max(begin)).0 + 1,
+            Support::Series(Series { events, .. }) => {
+                let before_begin = events.partition_point(|event| event.record.at < begin);
+                let up_to_end = events.partition_point(|event| event.record.at <= end);
+                // Count at least one event, even if the period falls between two of them.
+                up_to_end.saturating_sub(before_begin).max(1) as u64 * EVENT_EXTENT
+            }
         }
     }
 }
 
+/// The conditions of one run, in the order in which they were logged.
+///
+/// A rule logs an event with `add_event`, or with `add_sample` if it has a measurement. It logs a
+/// state with `open` and `close` if it sees the start and the end, or with `set_open_states` if it
+/// recomputes everything that currently holds.
 #[derive(Debug, Default)]
 pub(crate) struct ConditionLog {
     pub conditions: Vec<Condition>,
-    /// For each participant and `request_key` that it was in doubt about, when it learned the outcome.
-    pub doubts: BTreeMap<(Address, u64), Option<Instant>>,
+    /// When each in-doubt participant of a transaction learned its outcome, or `None` if it has not
+    /// yet. Keyed by the participant and the transaction's `request_key`.
+    pub in_doubt_until: BTreeMap<(Address, u64), Option<Instant>>,
     /// For each recurring event, such as a drop on one link, the index of its latest series.
     latest: BTreeMap<Fact, usize>,
 }
@@ -183,7 +205,10 @@ pub(crate) type OpenStates = BTreeMap<Fact, usize>;
 impl ConditionLog {
     /// Returns the index of the new entry, or `None` if the log is full.
     fn push(&mut self, fact: Fact, support: Support) -> Option<usize> {
-        let index = Some(self.conditions.len()).filter(|length| *length < CONDITIONS_MAX)?;
+        let index = self.conditions.len();
+        if index >= CONDITIONS_MAX {
+            return None;
+        }
         self.conditions.push(Condition { fact, support });
         Some(index)
     }
@@ -213,8 +238,11 @@ impl ConditionLog {
             self.close(index, record);
         }
         for fact in facts {
-            if !open.contains_key(&fact) {
-                open.extend(self.open(fact.clone(), record, None).map(|index| (fact, index)));
+            if open.contains_key(&fact) {
+                continue;
+            }
+            if let Some(index) = self.open(fact.clone(), record, None) {
+                open.insert(fact, index);
             }
         }
     }
@@ -237,22 +265,25 @@ impl ConditionLog {
     }
 
     /// Logs one event that began at `began` and has a measurement, such as a delay.
-    pub fn add_sample(&mut self, fact: Fact, record: &Record, began: Instant, size: u64) {
-        let event = Occurrence { record: Citation::of(record), size };
+    pub fn add_sample(&mut self, fact: Fact, record: &Record, began: Instant, detail: u64) {
+        let event = Occurrence { record: Citation::of(record), detail };
         if let Some(index) = self.latest.get(&fact)
             && let Support::Series(series) = &mut self.conditions[*index].support
             && began.since(series.last().at) <= MERGE_GAP_MAX
         {
             series.began = series.began.min(began);
             series.events.push(event);
-        } else if let Some(index) =
-            self.push(fact.clone(), Support::Series(Series { began, events: vec![event] }))
-        {
+            return;
+        }
+
+        let series = Series { began, events: vec![event] };
+        if let Some(index) = self.push(fact.clone(), Support::Series(series)) {
             self.latest.insert(fact, index);
         }
     }
 }
 
+/// Packs a request's client and serial number into one integer, which fits `Occurrence::detail`.
 pub(crate) const fn request_key((client, serial): Request) -> u64 {
     CallId { client, serial, attempt: 0 }.key()
 }

@@ -2,7 +2,11 @@
 //!
 //! A [`ConditionDetector`] passes each trace record to the [`rules`], which write conditions to a
 //! log. A rule states only what it observed. Whether a condition explains a failure is decided by
-//! [`select_relevant`], which compares the log with that of a rerun without the faults.
+//! [`select_relevant`], which compares the log with that of a rerun without the faults. It groups
+//! the relevant conditions into *steps*, each of which becomes one sentence of the explanation.
+//!
+//! A failure is either one *violation*, such as a stale read, or an *outage*. An outage consists of
+//! *harmed requests*, which are those that failed, were slow or got an incomplete response.
 
 pub(crate) mod aftermath;
 mod causal_order;
@@ -14,23 +18,26 @@ pub(crate) mod ending;
 pub(crate) mod exposure;
 pub(crate) mod fault_links;
 mod monitoring;
+mod periods;
 pub(crate) mod request_fates;
 mod rules;
 pub(crate) mod select_relevant;
 pub(crate) mod step;
 pub(crate) mod throughput;
 mod violation;
+mod weigh_steps;
 
 use std::collections::BTreeSet;
 
 use cluster_state::Cluster;
 use condition_log::ConditionLog;
 use ending::Totals;
-use request_fates::RequestFates;
+use request_fates::AttemptLog;
 use rules::Rule;
 pub(super) use rules::membership_change_errors::changes_configuration as changes_membership;
 use throughput::Throughput;
 
+use crate::causes::trace::index::first_cause;
 use crate::lab::Scenario;
 use crate::lab::scenario::message_facts::MessageFacts;
 use crate::lab::text::values::ValueNames;
@@ -39,12 +46,15 @@ use crate::oracles::finding_facts::{self, Evidence, Request};
 use crate::oracles::{Signal, Subject};
 use crate::sim::{Address, ClientReport, EventId, EventKind, ProtocolEvent, Record};
 
+/// Maps a node to the index of the service that it is an instance of, if any.
+type ServiceOf<'a> = &'a dyn Fn(Address) -> Option<usize>;
+
 /// The requests, nodes and trace records involved in the failure being explained. Conditions that
 /// concern a single request are logged only for these requests.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Focus {
     pub requests: BTreeSet<Request>,
-    /// The one of them that the failure's sentence names.
+    /// The request that the failure's description names, if any.
     pub subject: Option<Request>,
     /// The values that the failure's requests wrote or read. Any request that writes one of these
     /// values is added to `requests`.
@@ -56,6 +66,7 @@ pub(crate) struct Focus {
     pub evidence: BTreeSet<EventId>,
     /// The events whose handling produced that evidence.
     pub handlers: BTreeSet<EventId>,
+    /// The key of the store that the failure is about, if any.
     pub key: Option<u64>,
     /// Whether the failure is about the messages of a queue.
     pub is_of_queue: bool,
@@ -68,43 +79,54 @@ pub(crate) struct Focus {
 impl Focus {
     pub fn of(evidence: &Evidence<'_>) -> Focus {
         let finding = evidence.finding;
+        let records = &evidence.records;
         let mut requests = evidence.requests();
         if finding.subject != Subject::World {
-            requests.extend(evidence.records.iter().filter_map(|it| finding_facts::request(it)));
+            requests.extend(records.iter().filter_map(|record| finding_facts::request(record)));
         }
+        let is_abort = finding.property == available::KIND.property
+            && matches!(evidence.protocol_event(), Some(ProtocolEvent::TransactionEnded { .. }));
+
         Focus {
             requests,
             subject: match finding.subject {
                 Subject::Call(client, serial) => Some((client, serial)),
                 _ => None,
             },
-            values: evidence.records.iter().filter_map(|it| finding_facts::value(it)).collect(),
+            values: records.iter().filter_map(|record| finding_facts::value(record)).collect(),
             nodes: evidence.nodes().into_iter().collect(),
             victim: match finding.subject {
                 Subject::Node(node) | Subject::Pair(_, node) => Some(node),
                 _ => None,
             },
             evidence: finding.evidence.iter().copied().chain([finding.event]).collect(),
-            handlers: evidence
-                .records
-                .iter()
-                .filter_map(|it| Some(it.because.first()?.id()))
-                .collect(),
+            handlers: records.iter().filter_map(|record| first_cause(record)).collect(),
             key: if let Subject::Key(key) = finding.subject { Some(key) } else { None },
-            is_of_queue: evidence.is_of_queue(),
+            is_of_queue: evidence.is_about_queue(),
             is_invented_value: evidence.is_invented_value(),
-            is_abort: finding.property == available::KIND.property
-                && matches!(
-                    evidence.protocol_event(),
-                    Some(ProtocolEvent::TransactionEnded { .. })
-                ),
+            is_abort,
         }
     }
 
     /// Returns whether a message is about a transaction or a value of the failure.
     pub fn is_carried_by(&self, message: &MessageFacts) -> bool {
-        message.transaction.is_some_and(|it| self.requests.contains(&it))
-            || message.value().is_some_and(|it| self.values.contains(&it))
+        message.transaction.is_some_and(|transaction| self.requests.contains(&transaction))
+            || message.value().is_some_and(|value| self.values.contains(&value))
+    }
+
+    /// If `record` starts a request that writes one of the failure's values, adds that request.
+    fn add_writer(&mut self, record: &Record) {
+        if matches!(record.what, EventKind::Client(ClientReport::Called { .. }))
+            && finding_facts::value(record).is_some_and(|value| self.values.contains(&value))
+            && let Some(request) = finding_facts::request(record)
+        {
+            self.requests.insert(request);
+        }
+    }
+
+    /// Returns whether `record` is about one of the failure's requests.
+    fn includes_request_of(&self, record: &Record) -> bool {
+        finding_facts::request(record).is_some_and(|request| self.requests.contains(&request))
     }
 }
 
@@ -126,7 +148,7 @@ pub(crate) struct ConditionDetector {
     focus: Focus,
     rules: Vec<Box<dyn Rule>>,
     pub log: ConditionLog,
-    pub fates: RequestFates,
+    pub attempt_log: AttemptLog,
     pub totals: Totals,
     pub throughput: Throughput,
     /// The writes of the failure, or all writes if the run has only a few.
@@ -144,7 +166,7 @@ impl ConditionDetector {
             focus,
             rules: rules::rules_for(scenario),
             log: ConditionLog::default(),
-            fates: RequestFates::new(scenario),
+            attempt_log: AttemptLog::new(scenario),
             totals: Totals::new(scenario),
             throughput: Throughput::new(scenario),
             values: ValueNames::default(),
@@ -153,25 +175,21 @@ impl ConditionDetector {
     }
 
     pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
-        // A second ends with the faults that it had, even if this record heals them.
+        // This comes first, so that a second that has just ended is judged with the faults that
+        // were active in it, even if this record heals them.
         self.throughput.observe(record, &self.cluster, &mut self.log);
         self.cluster.observe(record);
-        self.fates.observe(record);
-        if finding_facts::value(record).is_some_and(|value| self.focus.values.contains(&value))
-            && matches!(record.what, EventKind::Client(ClientReport::Called { .. }))
-        {
-            self.focus.requests.extend(finding_facts::request(record));
-        }
-        if self.has_few_values
-            || finding_facts::request(record).is_some_and(|it| self.focus.requests.contains(&it))
-        {
+        self.attempt_log.observe(record);
+        self.totals.observe(record);
+        self.focus.add_writer(record);
+        if self.has_few_values || self.focus.includes_request_of(record) {
             self.values.add(record);
         }
-        self.totals.observe(record);
 
-        let seen = Observation { record, signals, cluster: &self.cluster, focus: &self.focus };
+        let observation =
+            Observation { record, signals, cluster: &self.cluster, focus: &self.focus };
         for rule in &mut self.rules {
-            rule.observe(&seen, &mut self.log);
+            rule.observe(&observation, &mut self.log);
         }
     }
 }

@@ -1,23 +1,27 @@
-//! Tells the messages that only check health from those that serve requests.
+//! Distinguishes the messages that only check health from those that serve requests.
 
 use crate::lab::Scenario;
 use crate::lab::scenario::ServiceGraph;
 use crate::sim::Address;
 
 #[derive(Debug)]
-pub(super) struct Monitoring(Option<ServiceGraph>);
+pub(super) struct Monitoring {
+    graph: Option<ServiceGraph>,
+}
 
 impl Monitoring {
     pub fn new(scenario: &Scenario) -> Monitoring {
-        Monitoring(scenario.service_graph())
+        Monitoring { graph: scenario.service_graph() }
     }
 
     /// Returns whether a message is a monitor's probe, the request of a health check, or the
     /// response to either.
     pub fn includes(&self, from: Address, to: Address) -> bool {
-        let is_health_check =
-            |graph: &ServiceGraph| from == to && graph.dependency(from, to).is_none();
-        [from, to].iter().any(|end| matches!(end, Address::Monitor(_)))
-            || self.0.as_ref().is_some_and(is_health_check)
+        if matches!(from, Address::Monitor(_)) || matches!(to, Address::Monitor(_)) {
+            return true;
+        }
+        // A health check is a request from an instance to itself that no dependency accounts for.
+        let Some(graph) = &self.graph else { return false };
+        from == to && graph.caller_and_dependency(from, to).is_none()
     }
 }

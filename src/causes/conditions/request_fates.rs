@@ -1,25 +1,40 @@
-//! Follows each client request through its attempts, to say what became of those that were harmed.
+//! Follows each client request through its attempts, to say what became of those that failed or
+//! were slow: "14 attempts to reach n1 time out", for example.
+//!
+//! Messages name their request, but timers and failed calls do not. These are matched to a request
+//! through their *handler*, which is the event that the client was handling when it sent the
+//! attempt or armed the timer. The trace records the handler as a record's first cause.
+//!
+//! `AttemptLog::observe` takes each trace record, and forgets the requests that succeed in time.
+//! The rest are *harmed*: they failed, were slow or got an incomplete response. After the run,
+//! `AttemptLog::outcomes` summarises their attempts.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
+
 use super::condition_kind::ConditionKind;
 use super::condition_log::{Citation, Condition, Fact, Occurrence, Series, Support};
+use crate::causes::trace::index::first_cause;
 use crate::lab::Scenario;
-use crate::lab::scenario::facts::RefusedWrite;
-use crate::lab::scenario::facts::TimerPurpose;
-
+use crate::lab::scenario::facts::{RefusedWrite, TimerPurpose};
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::{ANSWER, CALL, DELETED};
-use crate::sim::collections::{SmallMap, Sort};
+use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, CallEvent, CallFailure, ClientReport, DropReason, EventId, EventKind, Instant, Op,
-    Outcome, Record, Span,
+    Address, CallEvent, CallFailure, ClientReport, DropReason, EventId, EventKind, Instant,
+    MessageSummary, Op, Outcome, Record, Span,
 };
+
+/// An explanation reports at most this many different outcomes of attempts.
+const OUTCOMES_MAX: usize = 2;
+/// An outcome is not reported if another failure is more than this many times as common.
+const RARITY_FACTOR: usize = 3;
 
 /// What became of one attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Fate {
+pub(crate) enum AttemptOutcome {
     /// The client stopped waiting. Holds the reason if the request reached no node.
     TimedOut(Option<DropReason>),
     /// The node responded without a result, with a redirect for example.
@@ -34,10 +49,32 @@ pub(crate) enum Fate {
     Unharmed,
 }
 
-impl Fate {
+impl AttemptOutcome {
+    /// Returns whether the outcome says why the attempt failed.
     pub const fn has_reason(self) -> bool {
-        matches!(self, Fate::TimedOut(Some(_)) | Fate::Shed | Fate::Failed(_))
-            && !matches!(self, Fate::Failed(CallFailure::Error))
+        match self {
+            AttemptOutcome::Failed(CallFailure::Error) => false,
+            AttemptOutcome::TimedOut(Some(_))
+            | AttemptOutcome::Shed
+            | AttemptOutcome::Failed(_) => true,
+            _ => false,
+        }
+    }
+
+    /// Returns whether attempts have this outcome in a healthy system too.
+    const fn is_routine(self) -> bool {
+        matches!(self, AttemptOutcome::TurnedAway | AttemptOutcome::Unharmed)
+    }
+
+    /// Returns a sort key that puts the most informative outcomes first. A timeout without a known
+    /// reason says little, and a routine outcome even less.
+    const fn vagueness(self) -> u8 {
+        match self {
+            AttemptOutcome::TimedOut(None) => 1,
+            AttemptOutcome::TurnedAway => 2,
+            AttemptOutcome::Unharmed => 3,
+            _ => 0,
+        }
     }
 }
 
@@ -47,30 +84,46 @@ struct Attempt {
     start: Citation,
     /// The event that the client was handling.
     handler: EventId,
+    /// The nodes to which the attempt was sent.
     nodes: Vec<Address>,
+    /// Why each of its messages that was dropped did not arrive.
     losses: Vec<DropReason>,
     /// `None` while the client is waiting.
-    fate: Option<Fate>,
+    outcome: Option<AttemptOutcome>,
     ended: Instant,
 }
 
 impl Attempt {
-    fn end(&mut self, fate: Fate, at: Instant) {
-        (self.fate, self.ended) = (Some(fate), at);
+    fn new(record: &Record, handler: EventId, nodes: Vec<Address>) -> Attempt {
+        let start = Citation::of(record);
+        Attempt { start, handler, nodes, losses: Vec::new(), outcome: None, ended: record.at }
     }
 
+    const fn is_waiting(&self) -> bool {
+        self.outcome.is_none()
+    }
+
+    fn end(&mut self, outcome: AttemptOutcome, at: Instant) {
+        self.outcome = Some(outcome);
+        self.ended = at;
+    }
+
+    /// Ends the attempt with a timeout. The reason is known only if all of its messages were
+    /// dropped, and all for the same reason.
     fn time_out(&mut self, at: Instant) {
-        let is_lost = self.losses.len() >= self.nodes.len()
-            && self.losses.iter().all(|loss| *loss == self.losses[0]);
-        self.end(Fate::TimedOut(self.losses.first().copied().filter(|_| is_lost)), at);
+        let are_all_lost = self.losses.len() >= self.nodes.len();
+        let has_one_reason = are_all_lost && self.losses.iter().all_equal();
+        let reason = if has_one_reason { self.losses.first().copied() } else { None };
+        self.end(AttemptOutcome::TimedOut(reason), at);
     }
 }
 
+/// What has happened to one request.
 #[derive(Debug, Default)]
 struct History {
-    called: Instant,
+    began: Instant,
     attempts: Vec<Attempt>,
-    /// The request's keys in `handlers` and `in_flight`.
+    /// The request's keys in `handlers` and `in_flight`. Empty once the request has finished.
     events: Vec<EventId>,
     is_served: bool,
     is_read: bool,
@@ -78,7 +131,8 @@ struct History {
 
 /// The attempts of every request that is open, failed or was slow.
 #[derive(Debug, Default)]
-pub(crate) struct RequestFates {
+pub(crate) struct AttemptLog {
+    /// A request that takes longer than this is slow.
     slo: Span,
     is_service_graph: bool,
     /// Whether a refusal is a correct answer, such as that another value is already chosen.
@@ -96,64 +150,70 @@ pub(crate) struct RequestFates {
     first_reads: BTreeMap<u64, Citation>,
 }
 
-impl RequestFates {
-    pub fn new(scenario: &Scenario) -> RequestFates {
-        let (slo, is_service_graph) = (scenario.bounds.on_time, scenario.services().is_some());
-        let may_decline = scenario.protocol.facts().refused_write != RefusedWrite::Failure;
-        let runs_transactions = scenario.protocol.facts().runs_transactions;
-        RequestFates {
-            slo,
-            is_service_graph,
-            may_decline,
-            runs_transactions,
-            ..RequestFates::default()
+impl AttemptLog {
+    pub fn new(scenario: &Scenario) -> AttemptLog {
+        let protocol = scenario.protocol.facts();
+        AttemptLog {
+            slo: scenario.bounds.on_time,
+            is_service_graph: scenario.services().is_some(),
+            may_decline: protocol.refused_write != RefusedWrite::Failure,
+            runs_transactions: protocol.runs_transactions,
+            ..AttemptLog::default()
         }
     }
 
     pub fn observe(&mut self, record: &Record) {
-        let Some(cause) = record.because.first().map(|cause| cause.id()) else { return };
-        if let EventKind::Withheld { why, .. } = record.what
-            && let Some((request, index)) = self.in_flight.remove(&cause)
-            && let Some(history) = self.requests.get_mut(&request)
-        {
-            history.attempts[index].losses.push(why);
+        let Some(cause) = first_cause(record) else { return };
+        if let EventKind::Withheld { why: reason, .. } = record.what {
+            self.on_drop(cause, reason);
         }
         let Some(client @ Address::Client(_)) = record.who else { return };
         match &record.what {
             EventKind::Client(report) => self.on_report(record, report, cause),
             EventKind::Sent { to, detail } if detail.kind == &CALL => {
-                self.on_send(record, (client, detail.values[0] as u32), *to, cause);
+                self.on_send(record, request_of(client, detail), *to, cause);
             }
             EventKind::Delivered { from, detail } if detail.kind == &ANSWER => {
-                let request = (client, detail.values[0] as u32);
-                self.link(record.id, request);
-                // If the response is the result, the record that ends the request corrects this.
-                if let Some(attempt) = self.latest(request)
-                    && attempt.fate.is_none()
-                    && attempt.nodes == [*from]
-                {
-                    let is_shed = attempt.losses == [DropReason::Shed];
-                    attempt.end(if is_shed { Fate::Shed } else { Fate::TurnedAway }, record.at);
-                }
+                self.on_response(record, request_of(client, detail), *from);
             }
             EventKind::Fired { timer } => self.on_timer(record, TimerPurpose::of(timer), cause),
-            EventKind::Call(CallEvent::Failed { instance, why, .. }) => {
-                self.on_failure(record, instance.is_some(), *why, cause);
+            EventKind::Call(CallEvent::Failed { instance: Some(_), why: reason, .. }) => {
+                self.on_call_failed(record, *reason, cause);
+            }
+            EventKind::Call(CallEvent::Failed { instance: None, why: reason, .. }) => {
+                self.on_call_not_sent(record, *reason, cause);
             }
             _ => {}
         }
     }
 
-    fn latest(&mut self, request: Request) -> Option<&mut Attempt> {
-        self.requests.get_mut(&request)?.attempts.last_mut()
+    fn on_drop(&mut self, send: EventId, reason: DropReason) {
+        let Some((request, attempt)) = self.in_flight.remove(&send) else { return };
+        if let Some(history) = self.requests.get_mut(&request) {
+            history.attempts[attempt].losses.push(reason);
+        }
     }
 
-    fn link(&mut self, handler: EventId, request: Request) {
-        if let Some(history) = self.requests.get_mut(&request)
-            && !history.events.is_empty()
-        {
-            history.events.push(handler);
-            self.handlers.entry(handler).or_default().push(request);
+    fn on_report(&mut self, record: &Record, report: &ClientReport, handler: EventId) {
+        match *report {
+            ClientReport::Called { call, op, .. } => {
+                let request = (call.client, call.serial);
+                let history = History {
+                    began: record.at,
+                    events: vec![record.id],
+                    is_read: matches!(op, Op::Read { .. }),
+                    ..History::default()
+                };
+                self.requests.insert(request, history);
+                self.add_handler(handler, request);
+            }
+            ClientReport::Returned { call, outcome, .. } => {
+                self.on_return(record, (call.client, call.serial), outcome);
+            }
+            ClientReport::GaveUp { call, op } => {
+                self.on_give_up(record, (call.client, call.serial), op);
+            }
+            _ => {}
         }
     }
 
@@ -162,204 +222,286 @@ impl RequestFates {
             return;
         };
         match attempts.last_mut() {
+            // Messages with the same handler are one broadcast.
             Some(broadcast) if broadcast.handler == handler => broadcast.nodes.push(to),
             previous => {
-                // A service graph gives the reason for every failure. Without one, the attempt
-                // succeeded, and the request goes on to its next service.
+                // A service graph reports every failed call, which would have replaced
+                // `TurnedAway`. So the previous attempt succeeded, and the request goes on to its
+                // next service.
                 if let Some(previous) = previous
                     && self.is_service_graph
-                    && previous.fate == Some(Fate::TurnedAway)
+                    && previous.outcome == Some(AttemptOutcome::TurnedAway)
                 {
-                    previous.fate = Some(Fate::Unharmed);
+                    previous.outcome = Some(AttemptOutcome::Unharmed);
                 }
-                let (start, nodes, losses) = (Citation::of(record), vec![to], Vec::new());
-                attempts.push(Attempt {
-                    start,
-                    handler,
-                    nodes,
-                    losses,
-                    fate: None,
-                    ended: record.at,
-                });
+                attempts.push(Attempt::new(record, handler, vec![to]));
             }
         }
         events.push(record.id);
         self.in_flight.insert(record.id, (request, attempts.len() - 1));
     }
 
-    fn on_timer(&mut self, record: &Record, purpose: Option<TimerPurpose>, armed: EventId) {
+    fn on_response(&mut self, record: &Record, request: Request, from: Address) {
+        self.add_handler(record.id, request);
+        // Assume that the response has no result. If it has one, `on_return` corrects this.
+        if let Some(attempt) = self.latest_attempt(request)
+            && attempt.is_waiting()
+            && attempt.nodes == [from]
+        {
+            let is_shed = attempt.losses == [DropReason::Shed];
+            attempt.end(
+                if is_shed { AttemptOutcome::Shed } else { AttemptOutcome::TurnedAway },
+                record.at,
+            );
+        }
+    }
+
+    /// Handles a client's timer. A retry timer only carries the request on to its next handler. An
+    /// attempt timer also times out the attempt that was sent when it was armed.
+    fn on_timer(&mut self, record: &Record, purpose: Option<TimerPurpose>, armed_by: EventId) {
         if !matches!(purpose, Some(TimerPurpose::Attempt | TimerPurpose::Retry)) {
             return;
         }
-        let Some(waiting) = self.handlers.get_mut(&armed).filter(|it| !it.is_empty()) else {
-            return;
-        };
-        let is_unanswered = |request: &Request| {
-            let attempt = self.requests.get(request).and_then(|it| it.attempts.last());
-            attempt.is_some_and(|it| it.handler == armed && it.fate.is_none())
-        };
-        let request = waiting.remove(waiting.iter().position(is_unanswered).unwrap_or(0));
-        self.link(record.id, request);
-        if let Some(attempt) = self.latest(request)
+        let Some(request) = self.take_request_of_timer(armed_by) else { return };
+        self.add_handler(record.id, request);
+        if let Some(attempt) = self.latest_attempt(request)
             && purpose == Some(TimerPurpose::Attempt)
-            && attempt.handler == armed
+            && attempt.handler == armed_by
         {
             attempt.time_out(record.at);
         }
     }
 
-    fn on_failure(&mut self, record: &Record, is_sent: bool, why: CallFailure, handler: EventId) {
-        let request = self.handlers.get(&handler).and_then(|requests| requests.first());
-        let Some(history) = request.and_then(|it| self.requests.get_mut(it)) else { return };
-        if !is_sent {
-            let (start, (nodes, losses)) = (Citation::of(record), Default::default());
-            let fate = Some(Fate::Failed(why));
-            history.attempts.push(Attempt {
-                start,
-                handler,
-                nodes,
-                losses,
-                fate,
-                ended: record.at,
-            });
-        } else if let Some(attempt) = history.attempts.iter_mut().rfind(|it| it.handler != handler)
-            && !matches!(why, CallFailure::Timeout | CallFailure::Deadline)
-        {
-            attempt.end(Fate::Failed(why), record.at);
+    /// Removes and returns the request that a timer belongs to. If its handler worked on several
+    /// requests, prefers one that is still waiting for a response.
+    fn take_request_of_timer(&mut self, handler: EventId) -> Option<Request> {
+        let candidates = self.handlers.get_mut(&handler)?;
+        if candidates.is_empty() {
+            return None;
+        }
+        let unanswered = candidates.iter().position(|request| {
+            let latest = self.requests.get(request).and_then(|history| history.attempts.last());
+            latest.is_some_and(|attempt| attempt.handler == handler && attempt.is_waiting())
+        });
+        Some(candidates.remove(unanswered.unwrap_or(0)))
+    }
+
+    /// Handles the failure of an attempt that was sent to an instance of a service.
+    fn on_call_failed(&mut self, record: &Record, reason: CallFailure, handler: EventId) {
+        // `on_timer` and `on_give_up` handle timeouts.
+        if matches!(reason, CallFailure::Timeout | CallFailure::Deadline) {
+            return;
+        }
+        let Some(history) = self.history_handled_by(handler) else { return };
+        // An attempt with the same handler is the retry, and not the one that failed.
+        let failed = history.attempts.iter_mut().rfind(|attempt| attempt.handler != handler);
+        if let Some(attempt) = failed {
+            attempt.end(AttemptOutcome::Failed(reason), record.at);
         }
     }
 
-    fn on_report(&mut self, record: &Record, report: &ClientReport, handler: EventId) {
-        match *report {
-            ClientReport::Called { call, op, .. } => {
-                let (request, events) = ((call.client, call.serial), vec![record.id]);
-                let is_read = matches!(op, Op::Read { .. });
-                let history = History { called: record.at, events, is_read, ..History::default() };
-                self.requests.insert(request, history);
-                self.link(handler, request);
+    /// Handles an attempt that failed before it was sent, at an open circuit breaker for example.
+    fn on_call_not_sent(&mut self, record: &Record, reason: CallFailure, handler: EventId) {
+        let Some(history) = self.history_handled_by(handler) else { return };
+        let mut attempt = Attempt::new(record, handler, Vec::new());
+        attempt.end(AttemptOutcome::Failed(reason), record.at);
+        history.attempts.push(attempt);
+    }
+
+    fn on_return(&mut self, record: &Record, request: Request, result: Outcome) {
+        let is_rejected =
+            result == Outcome::Busy || (result == Outcome::Refused && !self.may_decline);
+        if let Some(attempt) = self.latest_attempt(request) {
+            if is_rejected {
+                attempt.end(AttemptOutcome::Rejected, record.at);
+            } else if attempt.outcome == Some(AttemptOutcome::TurnedAway) {
+                attempt.end(AttemptOutcome::Unharmed, record.at);
             }
-            ClientReport::Returned { call, outcome, .. } => {
-                let request = (call.client, call.serial);
-                let is_rejected =
-                    outcome == Outcome::Busy || outcome == Outcome::Refused && !self.may_decline;
-                if let Some(attempt) = self.latest(request)
-                    && (is_rejected || attempt.fate == Some(Fate::TurnedAway))
-                {
-                    attempt
-                        .end(if is_rejected { Fate::Rejected } else { Fate::Unharmed }, record.at);
-                }
-                self.finish(request, record.at, is_rejected || outcome == Outcome::IN_PART);
-                if let Outcome::Read(Some(value)) = outcome {
-                    self.first_reads.entry(value).or_insert(Citation::of(record));
-                }
-            }
-            ClientReport::GaveUp { call, op } => {
-                let request = (call.client, call.serial);
-                if let Some(attempt) = self.latest(request).filter(|it| it.fate.is_none()) {
-                    attempt.time_out(record.at);
-                }
-                self.finish(request, record.at, true);
-                if let Op::Write { value, .. } = op
-                    && value != DELETED
-                {
-                    self.abandoned_writes.insert(value, request);
-                }
-            }
-            _ => {}
+        }
+        let has_failed = is_rejected || result == Outcome::IN_PART;
+        self.finish(request, record.at, has_failed);
+        if let Outcome::Read(Some(value)) = result {
+            self.first_reads.entry(value).or_insert(Citation::of(record));
+        }
+    }
+
+    fn on_give_up(&mut self, record: &Record, request: Request, op: Op) {
+        if let Some(attempt) = self.latest_attempt(request)
+            && attempt.is_waiting()
+        {
+            attempt.time_out(record.at);
+        }
+        let has_failed = true;
+        self.finish(request, record.at, has_failed);
+        if let Op::Write { value, .. } = op
+            && value != DELETED
+        {
+            self.abandoned_writes.insert(value, request);
         }
     }
 
     /// Forgets what is no longer needed of a request that has ended.
     fn finish(&mut self, request: Request, at: Instant, has_failed: bool) {
-        // A service graph gives the reason for a failure only after the request has ended.
-        let history =
-            self.requests.get_mut(&request).filter(|_| !(has_failed && self.is_service_graph));
-        let Some(history) = history else { return };
+        // Keep everything, because a service graph reports the reason for a failure only after the
+        // request has ended.
+        if has_failed && self.is_service_graph {
+            return;
+        }
+        let Some(history) = self.requests.get_mut(&request) else { return };
         history.is_served = !has_failed;
         // A response that arrives from now on changes nothing for the client.
-        for attempt in history.attempts.iter_mut().filter(|it| it.fate.is_none()) {
-            attempt.end(Fate::Unharmed, at);
+        for attempt in history.attempts.iter_mut().filter(|attempt| attempt.is_waiting()) {
+            attempt.end(AttemptOutcome::Unharmed, at);
         }
+
         for event in std::mem::take(&mut history.events) {
             self.in_flight.remove(&event);
-            self.handlers.entry(event).or_default().retain(|other| *other != request);
-            if self.handlers[&event].is_empty() {
+            let Some(requests) = self.handlers.get_mut(&event) else { continue };
+            requests.retain(|other| *other != request);
+            if requests.is_empty() {
                 self.handlers.remove(&event);
             }
         }
-        if !has_failed && at.since(history.called) <= self.slo {
+        // A request that succeeded in time needs no explanation.
+        if !has_failed && at.since(history.began) <= self.slo {
             self.requests.remove(&request);
         }
     }
 
-    /// Returns whether the first running node that a request reached served it without delay.
-    pub fn is_served_at_once(&self, request: Request) -> bool {
-        let is_no_wait = |it: &Attempt| match it.fate {
-            Some(Fate::TimedOut(Some(_))) => true,
-            Some(Fate::Unharmed) => it.ended.since(it.start.at).0 * 2 <= self.slo.0,
-            _ => false,
-        };
-        self.requests
-            .get(&request)
-            .is_some_and(|it| it.is_served && it.attempts.iter().all(is_no_wait))
+    /// Records that the client worked on `request` while it handled an event, unless the request
+    /// has finished.
+    fn add_handler(&mut self, handler: EventId, request: Request) {
+        if let Some(history) = self.requests.get_mut(&request)
+            && !history.events.is_empty()
+        {
+            history.events.push(handler);
+            self.handlers.entry(handler).or_default().push(request);
+        }
     }
 
-    /// Returns whether a request is a read in a commit protocol, which one participant answers alone.
+    fn history_handled_by(&mut self, handler: EventId) -> Option<&mut History> {
+        let request = self.handlers.get(&handler)?.first()?;
+        self.requests.get_mut(request)
+    }
+
+    fn latest_attempt(&mut self, request: Request) -> Option<&mut Attempt> {
+        self.requests.get_mut(&request)?.attempts.last_mut()
+    }
+
+    fn attempts(&self, request: Request) -> &[Attempt] {
+        self.requests.get(&request).map_or(&[], |history| &history.attempts)
+    }
+
+    /// Returns whether the first running node that a request reached served it without delay.
+    pub fn is_served_at_once(&self, request: Request) -> bool {
+        let Some(history) = self.requests.get(&request) else { return false };
+        history.is_served
+            && history.attempts.iter().all(|attempt| match attempt.outcome {
+                // This attempt reached no node.
+                Some(AttemptOutcome::TimedOut(Some(_))) => true,
+                // "Without delay" means within half of the SLO.
+                Some(AttemptOutcome::Unharmed) => {
+                    attempt.ended.since(attempt.start.at).0 * 2 <= self.slo.0
+                }
+                _ => false,
+            })
+    }
+
+    /// Returns whether a request is a read in a commit protocol, which one participant answers
+    /// alone.
     pub fn is_local_read(&self, request: Request) -> bool {
         self.runs_transactions && self.requests.get(&request).is_some_and(|history| history.is_read)
     }
 
     /// Returns whether a request ended with a rejection or an abort.
     pub fn is_rejected(&self, request: Request) -> bool {
-        let last = self.requests.get(&request).and_then(|history| history.attempts.last());
-        last.is_some_and(|attempt| attempt.fate == Some(Fate::Rejected))
+        self.attempts(request)
+            .last()
+            .is_some_and(|attempt| attempt.outcome == Some(AttemptOutcome::Rejected))
     }
 
-    /// Lists the nodes to which the attempts of a harmed request were sent.
+    /// Lists the nodes to which the attempts of a failed or slow request were sent.
     pub fn nodes(&self, request: Request) -> BTreeSet<Address> {
-        let attempts = self.requests.get(&request).into_iter().flat_map(|it| &it.attempts);
-        attempts.flat_map(|it| &it.nodes).copied().collect()
+        self.attempts(request).iter().flat_map(|attempt| &attempt.nodes).copied().collect()
     }
 
-    /// Returns the conditions that say what became of the `harmed` requests: the main fates of their
-    /// attempts, and whether writes took effect although they failed.
-    pub fn of(&self, harmed: &BTreeSet<Request>) -> Vec<Condition> {
-        let histories = harmed.iter().filter_map(|request| self.requests.get(request));
-        let mut by_fate: SmallMap<Fate, Vec<&Attempt>> = SmallMap::new();
-        for attempt in histories.flat_map(|history| &history.attempts) {
-            by_fate.entry(attempt.fate.unwrap_or(Fate::Unharmed)).or_default().push(attempt);
+    /// Returns the conditions that say what became of the `harmed` requests: the main outcomes of
+    /// their attempts, and whether writes took effect although they failed.
+    pub fn outcomes(&self, harmed: &BTreeSet<Request>) -> Vec<Condition> {
+        let conditions = [self.describe_attempts(harmed), self.describe_failed_writes(harmed)];
+        conditions.into_iter().flatten().collect()
+    }
+
+    fn describe_attempts(&self, harmed: &BTreeSet<Request>) -> Option<Condition> {
+        let main_outcomes = self.main_outcomes(harmed);
+        let (_, main_attempts) = main_outcomes.first()?;
+        let began = main_attempts.iter().map(|attempt| attempt.ended).min()?;
+
+        let mut outcomes = Vec::new();
+        let mut events = Vec::new();
+        // Make one event of each attempt. Its detail is the index of its outcome.
+        for (index, (outcome, attempts)) in (0..).zip(&main_outcomes) {
+            let nodes = attempts.iter().flat_map(|attempt| &attempt.nodes);
+            outcomes.push((*outcome, nodes.copied().collect()));
+            for attempt in attempts {
+                events.push(Occurrence { record: attempt.start, detail: index });
+            }
         }
-        let mut by_fate = Vec::from_iter(by_fate);
-        // Redirects are routine, and a timeout without a known reason says little.
-        let rank = |fate| {
-            [Fate::TimedOut(None), Fate::TurnedAway, Fate::Unharmed]
-                .iter()
-                .position(|it| *it == fate)
-        };
-        let most = by_fate.iter().filter(|it| rank(it.0) < Some(1)).map(|it| it.1.len()).max();
-        by_fate.retain(|(fate, all)| {
-            most.is_none_or(|most| rank(*fate) < Some(1) && all.len() * 3 >= most)
-        });
-        by_fate.order_by_key(|(fate, attempts)| (rank(*fate), Reverse(attempts.len())));
-        by_fate.truncate(if most.is_some() { 2 } else { 1 });
-        let (mut fates, mut events) = (Vec::new(), Vec::new());
-        for (size, (fate, attempts)) in (0..).zip(&by_fate) {
-            fates.push((*fate, attempts.iter().flat_map(|it| it.nodes.iter().copied()).collect()));
-            events.extend(attempts.iter().map(|it| Occurrence { record: it.start, size }));
+        Some(series(ConditionKind::Attempts(outcomes), began, events))
+    }
+
+    /// Groups the attempts of the `harmed` requests by outcome, and returns the one or two groups
+    /// that are worth reporting.
+    fn main_outcomes(&self, harmed: &BTreeSet<Request>) -> Vec<(AttemptOutcome, Vec<&Attempt>)> {
+        let mut by_outcome: SmallMap<AttemptOutcome, Vec<&Attempt>> = SmallMap::new();
+        for attempt in harmed.iter().flat_map(|request| self.attempts(*request)) {
+            by_outcome
+                .entry(attempt.outcome.unwrap_or(AttemptOutcome::Unharmed))
+                .or_default()
+                .push(attempt);
         }
-        let first_end = by_fate.first().and_then(|(_, all)| all.iter().map(|it| it.ended).min());
-        let attempts = first_end.map(|at| series(ConditionKind::Attempts(fates), at, events));
-        let read = self.abandoned_writes.iter().filter_map(|(value, write)| {
-            Some((write, Occurrence { record: *self.first_reads.get(value)?, size: *value }))
-        });
-        let first = read.clone().filter(|it| harmed.contains(it.0)).map(|it| it.1.record.at).min();
-        let read = first
-            .map(|at| series(ConditionKind::FailedWriteRead, at, read.map(|it| it.1).collect()));
-        attempts.into_iter().chain(read).collect()
+        let mut groups = Vec::from_iter(by_outcome);
+        groups.sort_by_key(|(outcome, attempts)| (outcome.vagueness(), Reverse(attempts.len())));
+
+        // If any attempts failed, report only the common failures. Otherwise report the first
+        // routine outcome.
+        let failures = groups.iter().filter(|(outcome, _)| !outcome.is_routine());
+        match failures.map(|(_, attempts)| attempts.len()).max() {
+            Some(largest) => {
+                groups.retain(|(outcome, attempts)| {
+                    !outcome.is_routine() && attempts.len() * RARITY_FACTOR >= largest
+                });
+                groups.truncate(OUTCOMES_MAX);
+            }
+            None => groups.truncate(1),
+        }
+        groups
+    }
+
+    /// If one of the `harmed` requests is a write that was read although its client gave up,
+    /// returns a condition with the first read of every such write in the run.
+    fn describe_failed_writes(&self, harmed: &BTreeSet<Request>) -> Option<Condition> {
+        let mut reads = Vec::new();
+        let mut harmed_read_times = Vec::new();
+        for (value, write) in &self.abandoned_writes {
+            let Some(read) = self.first_reads.get(value) else { continue };
+            reads.push(Occurrence { record: *read, detail: *value });
+            if harmed.contains(write) {
+                harmed_read_times.push(read.at);
+            }
+        }
+        let began = harmed_read_times.into_iter().min()?;
+        Some(series(ConditionKind::FailedWriteRead, began, reads))
     }
 }
 
+/// Returns the request that a `CALL` from `client`, or an `ANSWER` to it, belongs to.
+pub(super) const fn request_of(client: Address, message: &MessageSummary) -> Request {
+    let serial = message.values[0] as u32;
+    (client, serial)
+}
+
 fn series(kind: ConditionKind, began: Instant, mut events: Vec<Occurrence>) -> Condition {
-    events.order_by_key(|event| event.record);
+    events.sort_by_key(|event| event.record);
     Condition { fact: Fact::of_cluster(kind), support: Support::Series(Series { began, events }) }
 }

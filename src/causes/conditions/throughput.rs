@@ -1,17 +1,24 @@
-//! Measures how much work each node is sent and how much it gets through, and detects when the first
+//! Measures how much work arrives at each node and how much it handles, and detects when the first
 //! exceeds the second.
 //!
-//! Capacity is measured, and not worked out from the settings: it is what a node handles in a second
-//! in which work is always waiting. So it allows for slow nodes and for workers that are blocked.
+//! Capacity is measured, and not worked out from the settings: it is what a node handles in a
+//! second in which work is always waiting. So it allows for slow nodes and for workers that are
+//! blocked.
+//!
+//! A node is either a replica of a cluster, or an *instance* of one of the services in a *service
+//! graph*. A service can also be a message queue, whose work is done by its consumers.
+//!
+//! `Throughput::observe` takes each trace record, and counts arrivals and completions in meters. At
+//! the end of each second, it logs `OverCapacity` for every node that was busy and fell behind.
 
 use std::collections::BTreeMap;
 
 use super::cluster_state::{Cluster, Impairment};
 use super::condition_kind::{Bottleneck, ConditionKind};
 use super::condition_log::{ConditionLog, Fact};
+use crate::causes::trace::index::first_cause;
 use crate::lab::Scenario;
 use crate::lab::scenario::ServiceGraph;
-
 use crate::sim::client::CALL;
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::{
@@ -29,229 +36,333 @@ pub(crate) struct Rates {
 }
 
 impl Rates {
-    /// Returns the size of an `OverCapacity` event.
-    fn size(self) -> u64 {
-        u64::from(self.arrived) << 32 | u64::from(self.handled)
+    /// Packs the rates into one integer, for the `detail` of an `OverCapacity` event.
+    fn pack(self) -> u64 {
+        (u64::from(self.arrived) << 32) | u64::from(self.handled)
     }
 
-    const fn is_far_behind(self) -> bool {
-        self.arrived > self.handled + self.handled / 5 + 2
-    }
-
+    /// Unpacks the `detail` of an `OverCapacity` event.
     pub const fn of_size(size: u64) -> Rates {
         Rates { arrived: (size >> 32) as u32, handled: size as u32 }
+    }
+
+    /// Returns whether arrivals exceed the work handled by more than 20% plus 2.
+    const fn is_far_behind(self) -> bool {
+        self.arrived > self.handled + self.handled / 5 + 2
     }
 }
 
 /// Returns the node that fell furthest behind, given the seconds in which each did.
 pub(crate) fn most_overloaded(nodes: &BTreeMap<Address, Vec<Rates>>) -> Option<Address> {
-    let behind = |seconds: &[Rates]| -> u64 {
-        seconds.iter().map(|it| u64::from(it.arrived.saturating_sub(it.handled))).sum()
-    };
-    nodes.iter().max_by_key(|it| behind(it.1)).map(|it| *it.0)
+    let (node, _) = nodes.iter().max_by_key(|(_, seconds)| total_excess(seconds))?;
+    Some(*node)
 }
 
+fn total_excess(seconds: &[Rates]) -> u64 {
+    seconds.iter().map(|rates| u64::from(rates.arrived.saturating_sub(rates.handled))).sum()
+}
+
+/// Counts one kind of work at one node, second by second.
 #[derive(Clone, Debug, Default)]
 struct Meter {
     past: Vec<Rates>,
-    now: Rates,
+    current: Rates,
     /// How much was handled in this second while nothing had to wait.
-    prompt: u32,
+    handled_promptly: u32,
     /// Whether work was waiting throughout the previous second.
     was_busy: bool,
 }
 
 impl Meter {
-    fn handle(&mut self, is_prompt: bool) {
-        self.now.handled += 1;
-        self.prompt += u32::from(is_prompt);
+    fn add_arrival(&mut self) {
+        self.current.arrived += 1;
+    }
+
+    fn cancel_arrival(&mut self) {
+        self.current.arrived = self.current.arrived.saturating_sub(1);
+    }
+
+    fn add_handled(&mut self, is_prompt: bool) {
+        self.current.handled += 1;
+        if is_prompt {
+            self.handled_promptly += 1;
+        }
     }
 
     /// Ends a second. Returns its rates if the node was busy, and fell behind.
-    fn close(&mut self) -> Option<Rates> {
-        let (rates, prompt) = (std::mem::take(&mut self.now), std::mem::take(&mut self.prompt));
+    fn end_second(&mut self) -> Option<Rates> {
+        let rates = std::mem::take(&mut self.current);
+        let handled_promptly = std::mem::take(&mut self.handled_promptly);
         self.past.push(rates);
-        let is_busy = prompt * 10 <= rates.handled && rates.arrived > 0;
+
+        // The node is busy if at least 90% of the work had to wait.
+        let is_busy = handled_promptly * 10 <= rates.handled && rates.arrived > 0;
         // One busy second can be chance, unless the excess is large.
-        let was_busy = std::mem::replace(&mut self.was_busy, is_busy);
-        let is_behind = rates.is_far_behind() || was_busy && rates.arrived > rates.handled;
+        let is_behind = rates.is_far_behind() || (self.was_busy && rates.arrived > rates.handled);
+        self.was_busy = is_busy;
         (is_busy && is_behind).then_some(rates)
     }
 }
 
 #[derive(Clone, Debug, Default)]
-struct Node {
+struct NodeMeters {
     requests: Meter,
     /// All messages, which is what a slow node of a cluster falls behind with.
     messages: Meter,
     /// The requests that an instance of a service has received and not answered.
-    backlog: u32,
+    unanswered: u32,
     /// The messages that a queue accepts, and those that its consumers acknowledge.
-    queued: Meter,
+    queue: Meter,
     /// The messages of a queue beyond those that its consumers can work on at once.
-    waiting: u32,
+    waiting_in_queue: u32,
+}
+
+/// A second in which a node fell behind.
+struct Overrun {
+    rates: Rates,
+    bottleneck: Bottleneck,
+}
+
+impl NodeMeters {
+    /// Ends a second at `node`, and returns how it fell behind, if it did.
+    fn end_second(
+        &mut self,
+        node: Address,
+        graph: Option<&ServiceGraph>,
+        cluster: &Cluster,
+    ) -> Option<Overrun> {
+        let request_rates = self.requests.end_second();
+        let message_rates = self.messages.end_second();
+        let queue_rates = self.queue.end_second();
+        let is_slow = cluster.all_impairments.contains(&(Impairment::Slow, node));
+
+        let Some(service) = graph.and_then(|graph| graph.of(node)) else {
+            return replica_overrun(request_rates, message_rates, is_slow);
+        };
+        // A queue is behind only if it holds more messages than its consumers can work on at once.
+        if let Some(rates) = queue_rates
+            && self.waiting_in_queue > 0
+        {
+            return Some(Overrun { rates, bottleneck: Bottleneck::Consumers });
+        }
+        // An instance is behind only if some request has no worker.
+        let rates = request_rates?;
+        if self.unanswered <= service.spec.workers {
+            return None;
+        }
+
+        // If the workers spent at least half of their time on their own work, that work is the
+        // bottleneck. Otherwise they were waiting for a dependency, unless the instance has none
+        // (no `needs`) or a fault has slowed it down.
+        let working_time = u64::from(rates.handled) * service.mean_service_time().0;
+        let available_time = u64::from(service.spec.workers) * SECOND.0;
+        let is_mostly_working = working_time * 2 >= available_time;
+        let bottleneck = if is_mostly_working || is_slow || service.needs.is_empty() {
+            Bottleneck::Requests
+        } else {
+            Bottleneck::Dependency
+        };
+        Some(Overrun { rates, bottleneck })
+    }
+}
+
+/// Returns how a replica of a cluster fell behind, given the results of `Meter::end_second`.
+fn replica_overrun(
+    request_rates: Option<Rates>,
+    message_rates: Option<Rates>,
+    is_slow: bool,
+) -> Option<Overrun> {
+    let overrun = if is_slow {
+        // At a slow node `was_queued` holds for every message, so the node always looks busy. Only
+        // a clear excess shows that its queue grows.
+        let rates = message_rates.filter(|rates| rates.is_far_behind())?;
+        Overrun { rates, bottleneck: Bottleneck::Messages }
+    } else {
+        Overrun { rates: request_rates?, bottleneck: Bottleneck::Requests }
+    };
+    // A replica's backlog is unknown. If it handled nothing, there is no sign that it was busy.
+    (overrun.rates.handled > 0).then_some(overrun)
 }
 
 #[derive(Debug)]
 pub(crate) struct Throughput {
-    layout: Option<ServiceGraph>,
-    nodes: Vec<Node>,
+    graph: Option<ServiceGraph>,
+    nodes: Vec<NodeMeters>,
+    /// The index of the second that is being measured.
     second: u64,
-    /// Whether capacity has been limited during this second, which then says nothing about it.
-    is_partial: bool,
-    /// The latest request to be delivered. A response that cites it is a rejection, and no work.
+    /// Whether the setting that gives nodes a finite capacity was switched during this second,
+    /// whose rates therefore do not show the capacity.
+    has_limit_changed: bool,
+    /// The delivery of the latest request. A response that this delivery causes directly was sent
+    /// at once, so it is a rejection and does not count as work.
     latest_request: EventId,
 }
 
 impl Throughput {
     pub fn new(scenario: &Scenario) -> Throughput {
         Throughput {
-            layout: scenario.service_graph(),
-            nodes: vec![Node::default(); scenario.nodes.into()],
+            graph: scenario.service_graph(),
+            nodes: vec![NodeMeters::default(); scenario.nodes.into()],
             second: 0,
-            is_partial: false,
+            has_limit_changed: false,
             latest_request: EventId(0),
         }
     }
 
     /// Returns a node's rates in each whole second of the run.
     pub fn rates(&self, node: Address, bottleneck: Bottleneck) -> Option<&[Rates]> {
-        let node = self.nodes.get(usize::from(node.node()?.checked_sub(1)?))?;
+        let meters = self.nodes.get(index_of(node)?)?;
         Some(match bottleneck {
-            Bottleneck::Messages => &node.messages.past,
-            Bottleneck::Consumers => &node.queued.past,
-            Bottleneck::Requests | Bottleneck::Dependency => &node.requests.past,
+            Bottleneck::Messages => &meters.messages.past,
+            Bottleneck::Consumers => &meters.queue.past,
+            Bottleneck::Requests | Bottleneck::Dependency => &meters.requests.past,
         })
     }
 
-    fn node(&mut self, node: Address) -> Option<&mut Node> {
-        self.nodes.get_mut(usize::from(node.node()?.checked_sub(1)?))
+    pub fn observe(&mut self, record: &Record, cluster: &Cluster, log: &mut ConditionLog) {
+        while self.second < record.at.0 / SECOND.0 {
+            self.end_second(record, cluster, log);
+        }
+        if let EventKind::Switched { switch: CAPACITY_LIMIT, .. } = record.what {
+            // A switch near the start of a second leaves enough of that second to measure.
+            let is_within_first_tenth = record.at.0 % SECOND.0 <= SECOND.0 / 10;
+            self.has_limit_changed |= !is_within_first_tenth;
+        }
+
+        let Some(node) = record.who else { return };
+        match &record.what {
+            // Count a message as an arrival when it is sent. Take that back if it is dropped
+            // (`Withheld`) for any reason but the recipient's load.
+            EventKind::Sent { to, detail } => self.count(*to, detail, Meter::add_arrival),
+            EventKind::Withheld { detail, why: reason, .. } if !is_due_to_load(*reason) => {
+                self.count(node, detail, Meter::cancel_arrival);
+            }
+            // A replica handles a message on delivery. For services, see `observe_instance`.
+            EventKind::Delivered { detail, .. } if self.graph.is_none() => {
+                let is_prompt = !was_queued(record, cluster);
+                self.count(node, detail, |meter| meter.add_handled(is_prompt));
+            }
+            EventKind::Call(event) => self.observe_queue(node, *event),
+            _ => {}
+        }
+        self.observe_instance(node, record);
     }
 
     /// Updates the meters of `node` that count `message`.
     fn count(&mut self, node: Address, message: &MessageSummary, update: impl Fn(&mut Meter)) {
         let is_request = message.kind == &CALL
-            || self.layout.is_some() && message.kind.nature == MessageClass::Request;
-        let Some(node) = self.node(node) else { return };
-        update(&mut node.messages);
+            || (self.graph.is_some() && message.kind.nature == MessageClass::Request);
+        let Some(meters) = self.meters_mut(node) else { return };
+        update(&mut meters.messages);
         if is_request {
-            update(&mut node.requests);
+            update(&mut meters.requests);
         }
     }
 
-    pub fn observe(&mut self, record: &Record, cluster: &Cluster, log: &mut ConditionLog) {
-        while self.second < record.at.0 / SECOND.0 {
-            self.close_second(record, cluster, log);
-        }
-        self.is_partial |=
-            matches!(record.what, EventKind::Switched { switch: CAPACITY_LIMIT, .. })
-                && record.at.0 % SECOND.0 > SECOND.0 / 10;
-        let Some(who) = record.who else { return };
-        match &record.what {
-            EventKind::Sent { to, detail } => self.count(*to, detail, |it| it.now.arrived += 1),
-            EventKind::Withheld { detail, why, .. }
-                if !matches!(
-                    why,
-                    DropReason::Overflow | DropReason::Shed | DropReason::Expired
-                ) =>
-            {
-                self.count(who, detail, |it| it.now.arrived = it.now.arrived.saturating_sub(1));
-            }
-            EventKind::Delivered { detail, .. } if self.layout.is_none() => {
-                // A message that was queued cites the work ahead of it, or the slowdown.
-                let has_queued = record.because.get(1).is_some_and(|cause| {
-                    let primitive = cluster.primitive(cause.id());
-                    primitive.is_none_or(|it| matches!(it, FaultPrimitive::Service { .. }))
-                });
-                self.count(who, detail, |it| it.handle(!has_queued));
-            }
-            EventKind::Call(event) => _ = self.observe_queue(who, *event),
-            _ => {}
-        }
-        self.observe_instance(who, record);
-    }
-
-    fn observe_queue(&mut self, who: Address, event: CallEvent) -> Option<()> {
+    fn observe_queue(&mut self, queue: Address, event: CallEvent) {
         let (CallEvent::Enqueued { backlog } | CallEvent::Acknowledged { backlog, .. }) = event
         else {
-            return None;
+            return;
         };
-        let layout = self.layout.as_ref()?;
-        let queue = layout.of(who)?;
-        let consumer = &layout.parts[*queue.needs.first()?];
-        let workers = consumer.spec.workers * u32::from(consumer.min_instances)
-            / u32::from(queue.spec.copies);
-        let room = queue.spec.message_queue.as_ref()?.max_in_flight.unwrap_or(workers).min(workers);
-        let node = self.node(who)?;
-        node.waiting = backlog.saturating_sub(room);
+        let Some(concurrency) = self.consumer_concurrency(queue) else { return };
+        let Some(meters) = self.meters_mut(queue) else { return };
+        meters.waiting_in_queue = backlog.saturating_sub(concurrency);
         match event {
-            CallEvent::Enqueued { .. } => node.queued.now.arrived += 1,
-            _ => node.queued.handle(backlog < room),
+            CallEvent::Enqueued { .. } => meters.queue.add_arrival(),
+            _ => meters.queue.add_handled(backlog < concurrency),
         }
-        Some(())
     }
 
-    fn observe_instance(&mut self, who: Address, record: &Record) -> Option<()> {
-        let workers = self.layout.as_ref()?.of(who)?.spec.workers;
-        let is_rejection = record.because.first().is_some_and(|it| it.id() == self.latest_request);
-        let node = self.node(who)?;
+    /// Returns how many messages of one instance of a queue its consumers can work on at once.
+    fn consumer_concurrency(&self, instance: Address) -> Option<u32> {
+        let graph = self.graph.as_ref()?;
+        let queue = graph.of(instance)?;
+        let consumer = &graph.parts[*queue.needs.first()?];
+        // The workers of the consumer service are shared among the queue's instances (`copies`).
+        let all_workers = consumer.spec.workers * u32::from(consumer.min_instances);
+        let workers = all_workers / u32::from(queue.spec.copies);
+        let limit = queue.spec.message_queue.as_ref()?.max_in_flight;
+        Some(limit.unwrap_or(workers).min(workers))
+    }
+
+    /// Counts the requests that an instance of a service receives and answers.
+    fn observe_instance(&mut self, instance: Address, record: &Record) {
+        let Some(service) = self.graph.as_ref().and_then(|graph| graph.of(instance)) else {
+            return;
+        };
+        let workers = service.spec.workers;
+        let is_rejection = first_cause(record) == Some(self.latest_request);
+        let Some(meters) = self.meters_mut(instance) else { return };
         match record.what {
             EventKind::Delivered { detail, .. } if detail.kind.nature == MessageClass::Request => {
-                node.backlog += 1;
+                meters.unanswered += 1;
                 self.latest_request = record.id;
             }
             EventKind::Sent { detail, .. } if detail.kind.nature == MessageClass::Reply => {
-                // A restart empties the backlog, and then resets its connections.
-                if !is_rejection && node.backlog > 0 {
-                    node.requests.handle(node.backlog <= workers);
+                // A restart empties the backlog, and the replies that follow only reset
+                // connections.
+                if !is_rejection && meters.unanswered > 0 {
+                    meters.requests.add_handled(meters.unanswered <= workers);
                 }
-                node.backlog = node.backlog.saturating_sub(1);
+                meters.unanswered = meters.unanswered.saturating_sub(1);
             }
             EventKind::Life(ProcessState::Down)
             | EventKind::Noted(ProtocolEvent::Instance(InstanceEvent::Restarted(_))) => {
-                node.backlog = 0;
+                meters.unanswered = 0;
             }
             _ => {}
         }
-        Some(())
     }
 
-    fn close_second(&mut self, record: &Record, cluster: &Cluster, log: &mut ConditionLog) {
+    /// Ends the current second, and logs the nodes that fell behind in it. `record` is the first
+    /// record after that second.
+    fn end_second(&mut self, record: &Record, cluster: &Cluster, log: &mut ConditionLog) {
         let began = Instant(self.second * SECOND.0);
         self.second += 1;
-        let is_partial = std::mem::take(&mut self.is_partial);
-        for (who, node) in cluster.nodes.iter().copied().zip(&mut self.nodes) {
-            let (requests, messages) = (node.requests.close(), node.messages.close());
-            let queued = node.queued.close().filter(|_| node.waiting > 0);
-            let impairment = cluster.impairment(who);
-            let is_slow = cluster.all_impairments.contains(&(Impairment::Slow, who));
-            let service = self.layout.as_ref().and_then(|it| it.of(who));
-            let found = match service {
-                _ if is_partial || impairment.is_some_and(Impairment::is_stopped) => None,
-                _ if queued.is_some() => queued.map(|it| (it, Bottleneck::Consumers)),
-                Some(service) => {
-                    requests.filter(|_| node.backlog > service.spec.workers).map(|it| {
-                        let busy = u64::from(it.handled) * service.mean_service_time().0;
-                        let works = busy * 2 >= u64::from(service.spec.workers) * SECOND.0;
-                        let is_own = works || is_slow || service.needs.is_empty();
-                        (it, if is_own { Bottleneck::Requests } else { Bottleneck::Dependency })
-                    })
-                }
-                // Every message cites the slowdown, so only a clear excess shows that a queue grows.
-                None if is_slow => {
-                    messages.filter(|it| it.is_far_behind()).map(|it| (it, Bottleneck::Messages))
-                }
-                None => requests.map(|it| (it, Bottleneck::Requests)),
+        let has_limit_changed = std::mem::take(&mut self.has_limit_changed);
+        let is_record_in_next_second = self.second == record.at.0 / SECOND.0;
+        let graph = self.graph.as_ref();
+
+        for (&node, meters) in cluster.nodes.iter().zip(&mut self.nodes) {
+            let Some(Overrun { rates, bottleneck }) = meters.end_second(node, graph, cluster)
+            else {
+                continue;
             };
-            // Without a backlog to go by, a node that handles nothing need not be busy.
-            let found = found.filter(|it| it.0.handled > 0 || service.is_some());
-            let Some((rates, bottleneck)) = found else { continue };
-            let siblings = service.map(|it| it.copies().filter(move |it| *it != who));
-            let unavailable = cluster.unavailable(siblings.into_iter().flatten());
-            let kind = ConditionKind::OverCapacity { bottleneck, unavailable };
-            if self.second == record.at.0 / SECOND.0 {
-                log.add_sample(Fact::at_node(who, kind), record, began, rates.size());
+            // Log nothing if the rates do not show the node's capacity. Nor if a whole second has
+            // passed without a record, because an event is taken to cover the second before
+            // `record`.
+            if has_limit_changed || !is_record_in_next_second || cluster.is_stopped(node) {
+                continue;
             }
+            let unavailable = match graph.and_then(|graph| graph.of(node)) {
+                Some(service) => {
+                    cluster.unavailable(service.copies().filter(|other| *other != node))
+                }
+                None => Vec::new(),
+            };
+            let kind = ConditionKind::OverCapacity { bottleneck, unavailable };
+            log.add_sample(Fact::at_node(node, kind), record, began, rates.pack());
         }
     }
+
+    fn meters_mut(&mut self, node: Address) -> Option<&mut NodeMeters> {
+        self.nodes.get_mut(index_of(node)?)
+    }
+}
+
+/// Returns the index of a node's meters. Nodes are numbered from 1.
+fn index_of(node: Address) -> Option<usize> {
+    Some(usize::from(node.node()?.checked_sub(1)?))
+}
+
+/// Returns whether a message was dropped because its recipient had too much work.
+const fn is_due_to_load(reason: DropReason) -> bool {
+    matches!(reason, DropReason::Overflow | DropReason::Shed | DropReason::Expired)
+}
+
+/// Returns whether a message waited at its recipient. If so, the second cause of its `delivery` is
+/// the work ahead of it, or the fault that slows the recipient down.
+fn was_queued(delivery: &Record, cluster: &Cluster) -> bool {
+    let Some(cause) = delivery.because.get(1) else { return false };
+    matches!(cluster.primitive(cause.id()), None | Some(FaultPrimitive::Service { .. }))
 }

@@ -1,80 +1,109 @@
-//! Decides which steps led to one particular violation. Many requests run at once, so an event of the
-//! right kind may be about another.
+//! Decides which steps of an explanation led to one particular violation, such as a stale read.
+//!
+//! Each step describes the events of one kind, such as dropped messages. Many requests run at once,
+//! so an event of the right kind may be about another request.
+//!
+//! Two tests of a kind of condition sound alike. `is_about_one_request` means that it is about a
+//! request of the violation. `concerns_one_request` means that each event affects just one message,
+//! which may belong to any request.
 
 use std::collections::BTreeSet;
 
-use super::condition_kind::{ConditionKind, Importance};
-use super::condition_log::{ABOUT_FAILURE, Condition, ConditionLog};
+use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
+use super::condition_log::{ABOUT_FAILURE, Citation, ConditionLog};
 use super::step::Step;
+use crate::oracles::finding_facts::Request;
 use crate::sim::client::ANSWER;
 use crate::sim::event_and_timer_text::REDELIVERING;
 use crate::sim::{DecisionKind, DropReason, EventId};
 
-/// Returns the occurrence of a step that led to a single violation: one about its own requests,
-/// or else the latest that is its causal ancestor.
+/// Returns the event of a step that led to the violation: the first that is about the violation's
+/// own requests, or else the latest that is its causal ancestor.
 pub(super) fn link(step: &Step<'_>, is_ancestor: &dyn Fn(EventId) -> bool) -> Option<EventId> {
-    if step.main().fact.kind.is_evidence() {
-        return Some(step.first().first().event);
+    if step.kind().is_about_one_request() {
+        return Some(step.first_record().event);
     }
-    let events = || step.conditions.iter().flat_map(|it| it.events());
-    let own = events().filter(|it| it.size == ABOUT_FAILURE).map(|it| it.record.event).min();
-    own.or_else(|| events().map(|it| it.record.event).filter(|it| is_ancestor(*it)).max())
+    let events = step.conditions.iter().flat_map(|condition| condition.events());
+    let about_failure = events.clone().filter(|event| event.detail == ABOUT_FAILURE);
+    if let Some(first) = about_failure.map(|event| event.record.event).min() {
+        return Some(first);
+    }
+    events.map(|event| event.record.event).filter(|id| is_ancestor(*id)).max()
 }
 
-/// Takes a step off the path unless it led to the violation. Returns its highest importance.
-pub(super) fn weigh(step: &mut Step<'_>, log: &ConditionLog, is_safety: bool) -> Importance {
+/// Returns whether each event of a step affects one request, and none led to the violation.
+pub(super) fn is_about_other_request(step: &Step<'_>) -> bool {
+    step.kind().concerns_one_request() && step.link.is_none()
+}
+
+/// Returns whether a step accompanied the violation without contributing to it.
+pub(super) fn is_bystander(step: &Step<'_>, log: &ConditionLog, class: ExplainedFailures) -> bool {
     use ConditionKind as K;
-    let fact = &step.main().fact;
-
-    let is_elsewhere = fact.kind.concerns_one_request() && step.link.is_none();
-    let is_bystander = match fact.kind {
-        // Stepping down is what the node should do.
-        K::Decided { kind: DecisionKind::LeaseExpires, .. } => is_safety,
-        K::Decided { .. } => is_elsewhere,
-        // What clients go through is a symptom of the cluster's state, and no cause of it.
-        K::SlowResponses { .. } | K::Timeouts { .. } => fact.peer.is_some_and(|it| !it.is_node()),
-        K::RequestMessageLost { request, .. } => {
-            let is_repeat = |it: &&Condition| matches!(it.fact.kind, K::AppliedTwice { write, .. } if write == request);
-            match log.conditions.iter().find(is_repeat) {
-                Some(repeat) => repeat.first() < step.first().first(),
-                // A lost response changes no data, unless the retry does.
-                None if fact.label == ANSWER.name => true,
-                // A log that repeats one write has not lost the others.
-                None => log
-                    .conditions
-                    .iter()
-                    .any(|it| matches!(it.fact.kind, K::AppliedTwice { is_restamped: false, .. })),
-            }
+    match step.kind() {
+        // A node should step down when its lease expires, so that cannot violate safety.
+        K::Decided { kind: DecisionKind::LeaseExpires, .. } => class == ExplainedFailures::Safety,
+        K::Decided { .. } => is_about_other_request(step),
+        // What happens to clients is a symptom of the cluster's state, and no cause of it.
+        K::SlowResponses { .. } | K::Timeouts { .. } => {
+            step.fact().peer.is_some_and(|caller| !caller.is_node())
         }
+        K::RequestMessageLost { request, .. } => is_harmless_loss(step, *request, log),
         _ => false,
-    };
-    step.is_on_path &= !is_elsewhere && !is_bystander;
-    if is_bystander { Importance::Minor } else { Importance::Deciding }
+    }
 }
 
-/// If a read shows the violation, requires the election of the node that served it, and removes the
-/// steps that precede the read but play no part in it.
-pub(super) fn trace_bad_read(steps: &mut Vec<Step<'_>>, log: &ConditionLog) {
-    use {ConditionKind as K, DecisionKind as D};
-    let facts = || log.conditions.iter().map(|condition| &condition.fact);
-    let Some(read) = facts().find(|fact| matches!(fact.kind, K::BadRead { .. })) else { return };
-    let elections = steps.iter_mut().filter(|step| {
-        matches!(step.main().fact.kind, K::Elected { .. }) && step.main().fact.node == read.node
-    });
-    let mut replaced = BTreeSet::new();
-    if let Some(takeover) = elections.max_by_key(|step| step.main().first()) {
-        takeover.importance = Importance::Key;
-        takeover.is_on_path = true;
-        takeover.is_essential = true;
-        replaced = takeover.peers();
+/// Returns whether `loss`, a lost message of `request`, did not lead to the violation.
+fn is_harmless_loss(loss: &Step<'_>, request: Request, log: &ConditionLog) -> bool {
+    use ConditionKind::AppliedTwice;
+    let duplicate = log.conditions.iter().find(
+        |condition| matches!(condition.fact.kind, AppliedTwice { write, .. } if write == request),
+    );
+    if let Some(duplicate) = duplicate {
+        // The loss caused the retry only if it came first.
+        return duplicate.first() < loss.first_record();
     }
-    let is_invented = matches!(read.kind, K::BadRead { value: Some(_), write: None, .. });
-    steps.retain(|step| match step.main().fact.kind {
-        K::Dropped(DropReason::Down) => !step.peers().is_subset(&replaced),
+    // A lost response changes no data, unless the retry does.
+    if loss.fact().label == ANSWER.name {
+        return true;
+    }
+    // If the violation is that another write is in the replicated log twice, the loss of this
+    // request's message did not cause it.
+    log.conditions
+        .iter()
+        .any(|condition| matches!(condition.fact.kind, AppliedTwice { is_restamped: false, .. }))
+}
+
+/// If a read shows the violation, marks as essential the latest election of the node that served
+/// it. Then removes the steps that precede the read but play no part in it.
+pub(super) fn focus_on_bad_read(steps: &mut Vec<Step<'_>>, log: &ConditionLog) {
+    use {ConditionKind as K, DecisionKind as D};
+    let facts = log.conditions.iter().map(|condition| &condition.fact);
+    let Some(read) = facts.clone().find(|fact| matches!(fact.kind, K::BadRead { .. })) else {
+        return;
+    };
+
+    let elections = steps
+        .iter_mut()
+        .filter(|step| matches!(step.kind(), K::Elected { .. }) && step.fact().node == read.node);
+    let mut replaced_leaders = BTreeSet::new();
+    if let Some(failover) = elections.max_by_key(|step| step.main().first()) {
+        failover.importance = Importance::Key;
+        failover.is_on_path = true;
+        failover.is_essential = true;
+        replaced_leaders = failover.peers();
+    }
+
+    steps.retain(|step| match *step.kind() {
+        // The election's step already names the failed leader, so drop the messages that it missed.
+        K::Dropped(DropReason::Down) => !step.peers().is_subset(&replaced_leaders),
         // A leader that starts without some writes serves old values, but invents none.
-        K::Decided { kind: D::RecoversLog { .. } | D::SkipsCatchUp, .. } => !is_invented,
+        K::Decided { kind: D::RecoversLog { .. } | D::SkipsCatchUp, .. } => {
+            !read.kind.is_invented_read()
+        }
+        // Keep a commit only if the same transaction was also aborted.
         K::TransactionOutcome { transaction, commit: true } => {
-            facts().any(|fact| fact.kind == K::TransactionOutcome { transaction, commit: false })
+            let abort = K::TransactionOutcome { transaction, commit: false };
+            facts.clone().any(|fact| fact.kind == abort)
         }
         _ => true,
     });
@@ -82,21 +111,41 @@ pub(super) fn trace_bad_read(steps: &mut Vec<Step<'_>>, log: &ConditionLog) {
 
 /// Keeps only the first message that each request loses. The later ones are a consequence.
 pub(super) fn drop_later_losses(steps: &mut Vec<Step<'_>>) {
-    let loss = |step: &Step<'_>| match step.main().fact.kind {
-        ConditionKind::RequestMessageLost { request, reason } => {
-            Some(((request, reason, step.main().fact.label == ANSWER.name), step.first().first()))
-        }
-        _ => None,
-    };
-    let all: Vec<_> = steps.iter().filter_map(loss).collect();
+    let losses: Vec<Loss> = steps.iter().filter_map(Loss::of).collect();
     steps.retain(|step| {
-        loss(step).is_none_or(|own| !all.iter().any(|it| it.0 == own.0 && it.1 < own.1))
+        let Some(loss) = Loss::of(step) else { return true };
+        !losses.iter().any(|other| loss.follows(other))
     });
+}
+
+/// A step that says that a message of a request was lost.
+struct Loss {
+    request: Request,
+    reason: DropReason,
+    is_response: bool,
+    record: Citation,
+}
+
+impl Loss {
+    fn of(step: &Step<'_>) -> Option<Loss> {
+        let ConditionKind::RequestMessageLost { request, reason } = *step.kind() else {
+            return None;
+        };
+        let is_response = step.fact().label == ANSWER.name;
+        Some(Loss { request, reason, is_response, record: step.first_record() })
+    }
+
+    /// Returns whether `other` is an earlier loss of the same sort.
+    fn follows(&self, other: &Loss) -> bool {
+        self.request == other.request
+            && self.reason == other.reason
+            && self.is_response == other.is_response
+            && other.record < self.record
+    }
 }
 
 /// Returns whether a step is only the load that a queue has created by delivering messages again.
 pub(super) fn follows_redelivery(step: &Step<'_>, log: &ConditionLog) -> bool {
-    let is_earlier =
-        |it: &Condition| it.fact.label == REDELIVERING && it.began() <= step.first().began();
-    step.is_rate() && log.conditions.iter().any(is_earlier)
+    let mut redeliveries = log.conditions.iter().filter(|other| other.fact.label == REDELIVERING);
+    step.is_rate() && redeliveries.any(|redelivery| redelivery.began() <= step.began())
 }

@@ -4,65 +4,81 @@
 //! and a rerun in which the fault affects a majority shows that placement was the reason.
 
 use super::ContainmentEvent;
-use crate::causes::trace::index::{Index, Memory};
+use crate::causes::trace::index::{Index, Memory, lever_of};
 use crate::english;
 use crate::sim::{
-    Address, ClientReport, Domain, EventKind, FaultId, Input, NodeSelector, TimedInput,
+    Address, ClientReport, Domain, EventId, EventKind, FaultId, Input, NodeSelector, Record,
+    TimedInput,
 };
 
 /// Returns a containment event for each candidate fault that was confined to one failure domain
 /// (such as a zone) holding a minority of the nodes, while the other nodes kept serving.
 pub(crate) fn contained_by_placement(
-    memory: &dyn Memory,
+    trace: &dyn Memory,
     index: &Index,
-    (suspects, inputs): (&[FaultId], &[TimedInput]),
+    suspects: &[FaultId],
+    inputs: &[TimedInput],
     nodes: u16,
 ) -> Vec<ContainmentEvent> {
-    let targets = inputs.iter().filter_map(|placed| {
-        let Input::Inject(fault, plan) = &placed.input else { return None };
-        let (_, primitive) = plan.steps.first()?;
-        let NodeSelector::Domain(domain, _) = primitive.groups().0 else { return None };
-        suspects.contains(fault).then_some((*fault, *domain))
-    });
-    targets.filter_map(|targets| placement_containment(memory, index, targets, nodes)).collect()
+    let mut events = Vec::new();
+    for timed in inputs {
+        // Consider only the suspects whose first step targets a whole failure domain.
+        if let Input::Inject(fault, plan) = &timed.input
+            && suspects.contains(fault)
+            && let Some((_, primitive)) = plan.steps.first()
+            && let (NodeSelector::Domain(domain, _), _) = primitive.groups()
+        {
+            events.extend(placement_containment(trace, index, *fault, *domain, nodes));
+        }
+    }
+    events
 }
 
+/// Returns the containment event for `fault`, if `domain` held a minority of the `nodes` and a
+/// later request got a response.
 fn placement_containment(
-    memory: &dyn Memory,
+    trace: &dyn Memory,
     index: &Index,
-    (fault, domain): (FaultId, Domain),
+    fault: FaultId,
+    domain: Domain,
     nodes: u16,
 ) -> Option<ContainmentEvent> {
-    let applied = memory.pulled().into_iter().find_map(|record| match &record.what {
-        EventKind::Pulled { fault: of, lever: primitive } if *of == fault => {
-            Some((record.id, primitive))
-        }
-        _ => None,
-    });
-    let (applied, primitive) = applied?;
-    let targets = primitive.groups().0.members();
+    // Find the record at which the fault was first applied (`Pulled`). Its primitive, which
+    // `lever_of` returns, lists the nodes that the domain resolved to.
+    let application = trace.pulled().into_iter().find(
+        |record| matches!(record.what, EventKind::Pulled { fault: applied, .. } if applied == fault),
+    )?;
+    let (selector, _) = lever_of(application)?.groups();
+    let targets = selector.members();
     if targets.is_empty() || targets.len() >= majority(nodes) {
         return None;
     }
-    // Find the requests that started after the fault and got a response. They show that the
-    // unaffected nodes kept serving.
-    let requests =
-        index.calls.iter().filter(|((client, _), _)| matches!(client, Address::Client(_)));
-    let answers = requests.filter_map(|(_, notes)| {
-        let (first, last) = (*notes.first()?, *notes.last()?);
-        let returned =
-            matches!(memory.record(last)?.what, EventKind::Client(ClientReport::Returned { .. }));
-        (first > applied && returned).then_some(last)
-    });
-    let at = answers.min()?;
+    let response = first_response_after(trace, index, application.id)?;
 
-    let (by, did) = match domain {
+    let (mechanism, verb) = match domain {
         Domain::Version => ("staggered versions", "ran"),
         Domain::Rack | Domain::Zone | Domain::Region => ("anti-affinity", "ran in"),
     };
-    let (names, what) = (english::list(targets, "and"), domain.word());
-    let text = format!("only {names} {did} that {what}, so the other nodes kept serving");
-    Some(ContainmentEvent::once(by, at, text, vec![fault]))
+    let names = english::list(targets, "and");
+    let text =
+        format!("only {names} {verb} that {}, so the other nodes kept serving", domain.word());
+    Some(ContainmentEvent::once(mechanism, response, text, vec![fault]))
+}
+
+/// Returns the first response to a client request that started after the record `fault`. It shows
+/// that the unaffected nodes kept serving.
+fn first_response_after(trace: &dyn Memory, index: &Index, fault: EventId) -> Option<EventId> {
+    let is_response =
+        |record: &Record| matches!(record.what, EventKind::Client(ClientReport::Returned { .. }));
+    // `calls` holds the records of each request, from its start to its end.
+    index
+        .calls
+        .iter()
+        .filter(|((sender, _), _)| matches!(sender, Address::Client(_)))
+        .filter(|(_, records)| records.first().is_some_and(|start| *start > fault))
+        .filter_map(|(_, records)| records.last().copied())
+        .filter(|last| trace.record(*last).is_some_and(is_response))
+        .min()
 }
 
 /// Returns the size of a majority of `nodes`.

@@ -1,4 +1,5 @@
-//! Finds the rule of a protocol that is switched off, and without which a violation happened.
+//! Finds the protocol rule whose absence allowed a safety violation. A scenario can switch off
+//! rules that safety depends on, such as a Paxos acceptor's check of its promise.
 
 use super::incremental_run::IncrementalRun;
 use super::rerun::GRACE;
@@ -6,59 +7,90 @@ use crate::lab::scenario::build_simulation::journal;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{Change, Session, Trial};
 use crate::mechanisms::rules;
-use crate::oracles::Finding;
 use crate::oracles::client_harm::Harm;
+use crate::oracles::{Finding, Signal};
 use crate::sim::{DecisionKind, Record, TraceLevel};
 
-/// Orders rules that would each prevent a violation. Raft's no-op only hides the lack of the other.
+/// Returns a rule that is off, and that prevents the violation of `finding` in a rerun with the
+/// rule on. If only all disabled rules together prevent it, returns the first of them.
+pub(crate) fn disabled_rule_behind(session: &Session, finding: &Finding) -> Option<&'static str> {
+    let rules = session.facts().rules;
+    if rules.is_empty() || !Harm::of(finding).is_some_and(Harm::is_unsafe) {
+        return None;
+    }
+    // `as_written` includes the user's commands, so it shows the rules that the user turned off.
+    let scenario = as_written(session);
+    let mut disabled: Vec<&'static str> =
+        rules.iter().copied().filter(|rule| scenario.is_switched_off(rule)).collect();
+    disabled.sort_by_key(|rule| rank(rule));
+
+    for &rule in &disabled {
+        if !is_still_violated(session, finding, &[rule]) {
+            return Some(rule);
+        }
+    }
+    if disabled.len() > 1 && !is_still_violated(session, finding, &disabled) {
+        return Some(disabled[0]);
+    }
+    None
+}
+
+/// Orders rules that would each prevent a violation, lowest first. Raft's no-op comes last, because
+/// it only hides the lack of another rule.
 pub(super) fn rank(rule: &str) -> u8 {
     u8::from(rule == rules::LEADER_NO_OP)
 }
 
 /// Returns whether a run has a violation of the finding's property with these rules on.
 fn is_still_violated(session: &Session, finding: &Finding, rules: &[&'static str]) -> bool {
-    let turn_on =
-        |scenario, switch: &&'static str| Change::Switch { switch, on: true }.apply(&scenario);
-    let Some(changed) = rules.iter().try_fold(as_written(session), turn_on) else { return true };
-    let (custom, keep) = (session.custom_protocol(), TraceLevel::Milestones);
-    let trial = Trial::with_protocol(&changed, custom, session.seed(), journal(&changed), keep);
-    let end = finding.at + GRACE;
-    let (mut run, mut is_found) = (IncrementalRun::new(trial, end), false);
-    run.advance(u64::MAX, end, |_, signals| {
-        is_found |=
-            signals.iter().filter_map(|it| it.raised()).any(|it| it.property == finding.property);
-    });
-    is_found
-}
+    let mut scenario = as_written(session);
+    for &switch in rules {
+        let turn_on = Change::Switch { switch, on: true };
+        let Some(changed) = turn_on.apply(&scenario) else { return true };
+        scenario = changed;
+    }
+    let trial = Trial::with_protocol(
+        &scenario,
+        session.custom_protocol(),
+        session.seed(),
+        journal(&scenario),
+        TraceLevel::Milestones,
+    );
 
-/// Returns the rule that is off, if a rerun with it on does not have this violation. If only
-/// several together prevent it, this is the first of them.
-pub(crate) fn of(session: &Session, finding: &Finding) -> Option<&'static str> {
-    let rules = session.facts().rules;
-    Harm::of(finding).filter(|it| it.is_unsafe() && !rules.is_empty())?;
-    let written = as_written(session);
-    let is_off = |rule: &&str| written.switches.iter().any(|it| it.switch == *rule && !it.on);
-    let mut off: Vec<&'static str> = rules.iter().copied().filter(is_off).collect();
-    off.sort_by_key(|rule| rank(rule));
-    let alone = off.iter().copied().find(|rule| !is_still_violated(session, finding, &[rule]));
-    alone.or_else(|| (off.len() > 1 && !is_still_violated(session, finding, &off)).then(|| off[0]))
+    let end = finding.at + GRACE;
+    let mut is_violated = false;
+    IncrementalRun::new(trial, end).advance(u64::MAX, end, |_, signals| {
+        let mut raised = signals.iter().filter_map(Signal::raised);
+        is_violated |= raised.any(|other| other.property == finding.property);
+    });
+    is_violated
 }
 
 /// Returns the last step before a violation at which a node did what the rule forbids, if the
 /// trace records such steps.
-pub(crate) fn breach<'a>(
+pub(crate) fn violating_record<'a>(
     session: &'a Session,
     finding: &Finding,
     rule: &str,
 ) -> Option<&'a Record> {
-    let is_breach = |kind| match kind {
-        DecisionKind::LowBallot { accepts: true, .. } => rule == rules::CHECK_PROMISE,
-        DecisionKind::ProposesOwn { ignores: true, .. } => rule == rules::ADOPT_HIGHEST,
-        DecisionKind::CountsOldEntry { commits: true } => rule == rules::COMMIT_OWN_TERM,
-        _ => false,
-    };
-    let mut earlier = session.newest_records().skip_while(|it| it.at > finding.at);
-    earlier.find(|it| it.decision().is_some_and(|(_, decision)| is_breach(decision.kind)))
+    session
+        .newest_records()
+        .skip_while(|record| record.at > finding.at)
+        .find(|record| rule_broken_at(record) == Some(rule))
+}
+
+/// Returns the rule that the decision in `record` breaks, if it breaks one.
+fn rule_broken_at(record: &Record) -> Option<&'static str> {
+    let (_, decision) = record.decision()?;
+    match decision.kind {
+        // A Paxos acceptor accepts a ballot below the one that it promised.
+        DecisionKind::LowBallot { accepts: true, .. } => Some(rules::CHECK_PROMISE),
+        // A Paxos proposer ignores an accepted value, and proposes its own.
+        DecisionKind::ProposesOwn { ignores: true, .. } => Some(rules::ADOPT_HIGHEST),
+        // A Raft leader commits an entry of an earlier term by counting its replicas.
+        DecisionKind::CountsOldEntry { commits: true } => Some(rules::COMMIT_OWN_TERM),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
@@ -78,7 +110,7 @@ mod tests {
         session.advance_to(Instant(500_000), u64::MAX);
         let mut found = session.signals().filter_map(|it| it.raised());
         let violation = found.find(|it| Harm::of(it).is_some_and(Harm::is_unsafe));
-        of(&session, violation.expect("the moment is unsafe"))
+        disabled_rule_behind(&session, violation.expect("the moment is unsafe"))
     }
 
     #[test]

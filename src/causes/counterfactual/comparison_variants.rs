@@ -36,13 +36,10 @@ impl fmt::Display for RunVariant {
     /// Formats the variant as the name of the comparison run.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            RunVariant::Without(fault, did) => write!(f, "without {fault} ({did})"),
+            RunVariant::Without(fault, description) => write!(f, "without {fault} ({description})"),
             RunVariant::With(Change::Algorithm(id)) => {
-                write!(
-                    f,
-                    "with {}",
-                    name_lookup::protocol(id).map_or(*id, |entry| entry.display_name())
-                )
+                let name = name_lookup::protocol(id).map_or(*id, |entry| entry.display_name());
+                write!(f, "with {name}")
             }
             RunVariant::With(change) => write!(f, "with {change}"),
             RunVariant::Named(name, _) => f.write_str(name),
@@ -53,40 +50,34 @@ impl fmt::Display for RunVariant {
 impl RunVariant {
     /// Lists the variants that the user can compare with the current run. A variant omits a recent
     /// fault, toggles a mechanism, uses another algorithm, or changes a setting. The setting
-    /// changes come from `asked` and from the scenario's incident file.
-    pub fn all(session: &Session, asked: &[String]) -> Vec<RunVariant> {
-        // After a rewind, the other run has the later faults too.
-        let end = session.at_end();
-        let faults = end.faults();
-        let without = faults.iter().rev().take(FAULTS_MAX).map(|(fault, stage)| {
-            RunVariant::Without(
-                fault.id,
-                fault_descriptions::describe_with_status(&end, fault, *stage),
-            )
-        });
-        let scenario = session.scenario();
-        let written = for_rerun(&end);
-        let mut changes = Change::all(&written, &session.switches_of_branch());
-        // After a safety violation, do not offer to disable a safety rule. That could avoid the
-        // violation by chance, and would then look like a fix.
-        if session.active_findings().into_iter().filter_map(Harm::of).any(Harm::is_unsafe) {
-            changes.retain(|change| safety_effect(change) != SafetyEffect::RemovesSafetyRule);
+    /// changes come from `settings` and from the scenario's incident file.
+    pub fn all(session: &Session, settings: &[String]) -> Vec<RunVariant> {
+        // If the user has rewound, also offer the faults after the current position, because the
+        // comparison run includes them.
+        let whole_run = session.at_end();
+        let mut variants = Vec::new();
+        for (fault, status) in whole_run.faults().iter().rev().take(FAULTS_MAX) {
+            let description = fault_descriptions::describe_with_status(&whole_run, fault, *status);
+            variants.push(RunVariant::Without(fault.id, description));
         }
-        let changes = asked.iter().cloned().map(Change::Setting).chain(changes);
-        let incident = Incident::of(scenario).into_iter().flat_map(|incident| &incident.changes);
-        let named = incident
-            .map(|other| RunVariant::Named(other.name.clone(), Change::Setting(other.set.clone())));
-        let mut all: Vec<RunVariant> = without.chain(named).collect();
-        let protocols = Change::algorithms(&Scenario { switches: Vec::new(), ..scenario.clone() });
-        for change in changes.filter(|change| change.affects(session)).chain(protocols) {
-            let can_begin =
-                change.start(&written, session.custom_protocol(), session.seed()).is_some();
-            let other = RunVariant::With(change);
-            if can_begin && !all.contains(&other) {
-                all.push(other);
+
+        if let Some(incident) = Incident::of(session.scenario()) {
+            for what_if in &incident.changes {
+                let change = Change::Setting(what_if.set.clone());
+                variants.push(RunVariant::Named(what_if.name.clone(), change));
             }
         }
-        all
+
+        let scenario = for_rerun(&whole_run);
+        for change in offered_changes(session, &scenario, settings) {
+            let can_start =
+                change.start(&scenario, session.custom_protocol(), session.seed()).is_some();
+            let variant = RunVariant::With(change);
+            if can_start && !variants.contains(&variant) {
+                variants.push(variant);
+            }
+        }
+        variants
     }
 
     /// Starts the comparison run, or returns `None` if its fault or setting no longer exists in
@@ -94,18 +85,41 @@ impl RunVariant {
     pub fn begin(&self, session: &Session) -> Option<ComparisonRun> {
         match self {
             RunVariant::Without(fault, _) => {
-                let end = session.at_end();
-                let plan =
-                    pin_fault_targets::without(&pin_fault_targets::named(&end), |id| id == *fault);
-                let targets = end.targets_of(*fault).unwrap_or_default().to_vec();
-                let since = end.faults().iter().find(|(known, _)| known.id == *fault)?.0.at;
-                Some(ComparisonRun::new(session.replanned(plan), targets, since).beside(session))
+                let whole_run = session.at_end();
+                // Replace targets such as "the leader" by the nodes that they resolved to, so that
+                // omitting this fault does not redirect the others.
+                let inputs = pin_fault_targets::named(&whole_run);
+                let inputs = pin_fault_targets::without(&inputs, |id| id == *fault);
+                let targets = whole_run.targets_of(*fault).unwrap_or_default().to_vec();
+                let (omitted, _) =
+                    whole_run.faults().into_iter().find(|(injected, _)| injected.id == *fault)?;
+                let rerun = session.replanned(inputs);
+                Some(ComparisonRun::new(rerun, targets, omitted.at).beside(session))
             }
             RunVariant::With(change) | RunVariant::Named(_, change) => {
-                let other =
+                let rerun =
                     change.start(&for_rerun(session), session.custom_protocol(), session.seed())?;
-                Some(ComparisonRun::new(other, Vec::new(), Instant::ZERO).beside(session))
+                Some(ComparisonRun::new(rerun, Vec::new(), Instant::ZERO).beside(session))
             }
         }
     }
+}
+
+/// Lists the changes to `scenario` that are worth comparing: `settings`, then those of
+/// `Change::all`, and then other algorithms.
+fn offered_changes(session: &Session, scenario: &Scenario, settings: &[String]) -> Vec<Change> {
+    let mut standard = Change::all(scenario, &session.switches_of_branch());
+    // After a safety violation, do not offer to disable a safety rule. That could avoid the
+    // violation by chance, and would then look like a fix.
+    if session.active_findings().into_iter().filter_map(Harm::of).any(Harm::is_unsafe) {
+        standard.retain(|change| safety_effect(change) != SafetyEffect::RemovesSafetyRule);
+    }
+
+    let mut changes: Vec<Change> = settings.iter().cloned().map(Change::Setting).collect();
+    changes.extend(standard);
+    changes.retain(|change| change.affects(session));
+
+    let without_switches = Scenario { switches: Vec::new(), ..session.scenario().clone() };
+    changes.extend(Change::algorithms(&without_switches));
+    changes
 }

@@ -5,7 +5,10 @@
 //! probability at that time. A rise marks an event that mattered, and the last rise is the point of
 //! no return.
 
-use super::rerun::{FindingCriteria, GRACE, Question, Retrial, Shows};
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use super::rerun::{FindingCriteria, GRACE, Question, RerunSetup, Retrial, Shows};
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
 use crate::causes::trace::shorten_causal_path::informativeness;
@@ -52,56 +55,88 @@ struct Sample {
     probability: ProbabilitySample,
 }
 
+impl Sample {
+    /// Makes a sample of `run`, which has been played up to `at`.
+    const fn new(run: Retrial, at: Instant) -> Sample {
+        Sample { run, probability: ProbabilitySample { at, of: 0, failed: 0 } }
+    }
+
+    const fn is_complete(&self) -> bool {
+        self.probability.of == FUTURES
+    }
+}
+
+/// A rerun in progress.
+#[derive(Debug)]
+struct ActiveRerun {
+    /// Index of the sample from which the rerun continues.
+    sample: usize,
+    run: Box<Retrial>,
+}
+
 /// An incremental estimate of a failure's probability over time.
 #[derive(Debug)]
 pub struct FailureProbability {
+    /// In time order.
     samples: Vec<Sample>,
-    running: Option<(usize, Box<Retrial>)>,
-    refinements: u32,
+    running: Option<ActiveRerun>,
+    bisections: u32,
 }
 
 impl FailureProbability {
     /// Prepares to estimate the failure probability at times from just before the first fault in
     /// `chain` up to the finding that it explains.
     pub fn new(session: &Session, chain: &Chain) -> FailureProbability {
-        let found = chain.finding.at;
-        let targets = session.faults().into_iter().filter(|(fault, _)| {
-            chain.faults.iter().any(|named| named.fault == fault.id) && fault.at <= found
-        });
-        let first = targets.map(|(fault, _)| fault.at).min().unwrap_or(found);
-        let before = |at: Instant, span: Span| Instant(at.0.saturating_sub(span.0));
-        let begin = before(first, LEAD_TIME).max(before(found, LOOKBACK_MAX));
-        let sought = FindingCriteria::new(&chain.finding, session.signals());
-        let journal = session.journal();
-        let again = Question::Without(std::collections::BTreeSet::new());
-        let looked_for = (&sought, Instant::ZERO, found + GRACE);
-        let scenario = (session.scenario(), session.custom_protocol(), session.seed());
-        let mut run = Retrial::with_protocol(scenario, journal, looked_for, &again);
-        let step = found.since(begin).0 / INITIAL_SAMPLES;
-        let samples = (0..INITIAL_SAMPLES).map(|k| {
-            let at = begin + Span(step * k);
-            run.play(at);
-            Sample { run: run.clone(), probability: ProbabilitySample { at, of: 0, failed: 0 } }
-        });
-        FailureProbability { samples: samples.collect(), running: None, refinements: 0 }
+        let failure_at = chain.finding.at;
+        let first_fault_at = session
+            .faults()
+            .iter()
+            .filter(|(fault, _)| chain.blames(fault.id))
+            .map(|(fault, _)| fault.at)
+            .fold(failure_at, Instant::min);
+        let start =
+            first_fault_at.saturating_sub(LEAD_TIME).max(failure_at.saturating_sub(LOOKBACK_MAX));
+
+        // Play one unchanged rerun, and take a snapshot of it at each of the evenly spaced times.
+        let setup = RerunSetup {
+            scenario: session.scenario(),
+            custom_protocol: session.custom_protocol(),
+            seed: session.seed(),
+            inputs: session.journal(),
+            criteria: &FindingCriteria::new(&chain.finding, session.signals()),
+            first_fault_at: Instant::ZERO,
+            end: failure_at + GRACE,
+        };
+        let mut unchanged = Retrial::from_setup(&setup, &Question::Without(BTreeSet::new()));
+
+        let interval = failure_at.since(start).0 / INITIAL_SAMPLES;
+        let mut samples = Vec::new();
+        for index in 0..INITIAL_SAMPLES {
+            let at = start + Span(interval * index);
+            unchanged.play(at);
+            samples.push(Sample::new(unchanged.clone(), at));
+        }
+        FailureProbability { samples, running: None, bisections: 0 }
     }
 
     /// Simulates about `events_max` more events and returns the progress.
     pub fn work(&mut self, events_max: u64) -> Progress {
-        let mut left = events_max;
-        while left > 0 {
-            let Some((index, mut rerun)) = self.running.take().or_else(|| self.next_rerun()) else {
-                break;
-            };
-            let (spent, answer) = rerun.work(left);
-            left = left.saturating_sub(spent.max(1));
-            match answer {
-                Some(answer) => {
-                    let odds = &mut self.samples[index].probability;
-                    odds.of += 1;
-                    odds.failed += u32::from(answer.shows > Shows::Nothing);
+        let mut budget = events_max;
+        while budget > 0 {
+            if self.running.is_none() {
+                self.running = self.next_rerun();
+            }
+            let Some(rerun) = &mut self.running else { break };
+            let (simulated, answer) = rerun.run.work(budget);
+            budget = budget.saturating_sub(simulated.max(1));
+
+            if let Some(answer) = answer {
+                let probability = &mut self.samples[rerun.sample].probability;
+                probability.of += 1;
+                if answer.shows != Shows::Nothing {
+                    probability.failed += 1;
                 }
-                None => self.running = Some((index, rerun)),
+                self.running = None;
             }
         }
         self.progress()
@@ -115,58 +150,65 @@ impl FailureProbability {
     /// Returns the progress, counted in reruns.
     pub fn progress(&self) -> Progress {
         let done = self.samples.iter().map(|sample| sample.probability.of).sum();
-        let more = if self.is_done() { 0 } else { BISECTIONS_MAX - self.refinements };
-        Progress { done, of: (self.samples.len() as u32 + more) * FUTURES }
+        let samples_to_add = if self.is_done() { 0 } else { BISECTIONS_MAX - self.bisections };
+        Progress { done, of: (self.samples.len() as u32 + samples_to_add) * FUTURES }
     }
 
     fn is_done(&self) -> bool {
-        let played = self.samples.iter().all(|sample| sample.probability.of == FUTURES);
-        played && (self.refinements == BISECTIONS_MAX || self.rise_to_bisect().is_none())
+        self.samples.iter().all(Sample::is_complete) && self.rise_to_bisect().is_none()
     }
 
-    /// Returns the next rerun to simulate, with the index of its sample. Once all samples are
-    /// complete, adds one in the middle of the interval where the failure probability rises most.
-    fn next_rerun(&mut self) -> Option<(usize, Box<Retrial>)> {
-        let open = |samples: &[Sample]| samples.iter().position(|m| m.probability.of < FUTURES);
-        let index = open(&self.samples).or_else(|| {
-            let index = self.rise_to_bisect().filter(|_| self.refinements < BISECTIONS_MAX)?;
-            let [before, after] = [index - 1, index].map(|k| self.samples[k].probability.at);
-            self.refinements += 1;
-            let at = before + Span(after.since(before).0 / 2);
-            let mut run = self.samples[index - 1].run.clone();
-            run.play(at);
-            self.samples.insert(
-                index,
-                Sample { run, probability: ProbabilitySample { at, of: 0, failed: 0 } },
-            );
-            Some(index)
-        })?;
+    /// Returns the next rerun to simulate. Once all samples are complete, adds one in the middle of
+    /// the interval where the failure probability rises most.
+    fn next_rerun(&mut self) -> Option<ActiveRerun> {
+        let index = match self.samples.iter().position(|sample| !sample.is_complete()) {
+            Some(index) => index,
+            None => self.bisect()?,
+        };
         let sample = &self.samples[index];
-        let salt = u64::from(sample.probability.of) + 1;
-        Some((index, Box::new(sample.run.other_future(salt))))
+        let seed = u64::from(sample.probability.of) + 1;
+        Some(ActiveRerun { sample: index, run: Box::new(sample.run.other_future(seed)) })
+    }
+
+    /// Adds a sample in the middle of the largest rise, if worthwhile, and returns its index.
+    fn bisect(&mut self) -> Option<usize> {
+        let index = self.rise_to_bisect()?;
+        let previous = &self.samples[index - 1];
+        let middle = previous.probability.at + Span(self.interval_before(index).0 / 2);
+        let mut run = previous.run.clone();
+        run.play(middle);
+        self.samples.insert(index, Sample::new(run, middle));
+        self.bisections += 1;
+        Some(index)
+    }
+
+    /// Returns the `turning_point`, if the interval before it may still be bisected.
+    fn rise_to_bisect(&self) -> Option<usize> {
+        if self.bisections == BISECTIONS_MAX {
+            return None;
+        }
+        self.turning_point().filter(|index| self.interval_before(*index) > INTERVAL_MIN)
+    }
+
+    fn interval_before(&self, index: usize) -> Span {
+        self.samples[index].probability.at.since(self.samples[index - 1].probability.at)
     }
 
     /// Returns the index of the sample that ends the largest rise in failure probability, if the
-    /// rise is at least one third and the interval is long enough to bisect.
-    fn rise_to_bisect(&self) -> Option<usize> {
-        let (index, rise) = self.largest_rise()?;
-        let apart =
-            self.samples[index].probability.at.since(self.samples[index - 1].probability.at);
-        (rise * 3 >= FUTURES && apart > INTERVAL_MIN).then_some(index)
+    /// rise is at least one third. Of equal rises, chooses the first.
+    fn turning_point(&self) -> Option<usize> {
+        let index =
+            (1..self.samples.len()).max_by_key(|index| (self.rise_at(*index), Reverse(*index)))?;
+        (self.rise_at(index) * 3 >= FUTURES).then_some(index)
     }
 
-    fn largest_rise(&self) -> Option<(usize, u32)> {
-        // Measure the rise at sample `k` from the failure count at `k - 1` to the lowest count at
-        // `k` or later. Taking the lowest count keeps a temporary peak from looking like a lasting
-        // rise.
-        let stays =
-            |k: usize| self.samples[k..].iter().map(|sample| sample.probability.failed).min();
-        let rise = |k: usize| {
-            let before = self.samples[k - 1].probability.failed;
-            stays(k).unwrap_or(0).saturating_sub(before)
-        };
-        let rises = (1..self.samples.len()).map(|k| (k, rise(k)));
-        rises.max_by_key(|(index, rise)| (*rise, std::cmp::Reverse(*index)))
+    /// Measures the rise from the failure count before the sample at `index` to the lowest count at
+    /// `index` or later. Taking the lowest count keeps a temporary peak from looking like a lasting
+    /// rise.
+    fn rise_at(&self, index: usize) -> u32 {
+        let before = self.samples[index - 1].probability.failed;
+        let after = self.samples[index..].iter().map(|sample| sample.probability.failed).min();
+        after.unwrap_or(0).saturating_sub(before)
     }
 
     /// Returns the failure probability at each sample time, in time order.
@@ -177,57 +219,80 @@ impl FailureProbability {
     /// Returns the turning point: the sample time that ends the largest rise in failure
     /// probability. `None` if no rise reaches one third.
     pub fn moment(&self) -> Option<Instant> {
-        let (index, rise) = self.largest_rise()?;
-        (rise * 3 >= FUTURES).then(|| self.samples[index].probability.at)
+        self.turning_point().map(|index| self.samples[index].probability.at)
     }
 
     /// Renders the probabilities as a sparkline with one bar per sample.
     pub fn bars(&self) -> String {
-        let bar =
-            |odds: ProbabilitySample| LEVELS[(odds.failed * 8 / odds.of.max(1)).max(1) as usize];
-        self.odds().into_iter().map(bar).collect()
+        let mut bars = String::new();
+        for sample in self.odds() {
+            // `LEVELS[n]` is a bar n eighths high. Show even a probability of 0 as the lowest bar.
+            let eighths = sample.failed * 8 / sample.of.max(1);
+            bars.push(LEVELS[eighths.max(1) as usize]);
+        }
+        bars
     }
 
     /// Describes when the failure became much more likely or, if there is no such point, how much
     /// it depends on timing.
     pub fn tell(&self, session: &Session, chain: &Chain) -> String {
-        let odds = self.odds();
-        let Some(first) = odds.first() else { return String::new() };
-        let rose = self.largest_rise().filter(|(_, rise)| rise * 3 >= FUTURES);
-        if let Some((index, _)) = rose {
-            let (before, after) = (odds[index - 1], odds[index]);
-            let between = chain.path.iter().filter_map(|id| session.record(*id));
-            let between = between.filter(|record| (before.at..=after.at).contains(&record.at));
-            let terms = &session.scenario().protocol.entry().words;
-            let event = between.max_by_key(|record| informativeness(record));
-            let event = event.map(|record| sentence(record, terms, Tense::Past));
-            let event = event.map_or_else(String::new, |event| format!(", when {event}"));
-            return format!(
-                "The turning point was at {}{event}. With other random timing, {} of {FUTURES} \
-                 reruns fail from just before it, and {} from just after.",
-                after.at, before.failed, after.failed
-            );
+        let samples = self.odds();
+        match self.turning_point() {
+            Some(index) => describe_rise(session, chain, samples[index - 1], samples[index]),
+            None => describe_timing_dependence(&samples),
         }
-        let fewest = odds.iter().map(|odds| odds.failed).min().unwrap_or(0);
-        if fewest * 10 >= FUTURES * 9 {
-            return format!(
-                "The failure does not depend on timing: it occurs in {fewest} of {FUTURES} \
-                 reruns with other random timing from {} on.",
-                first.at
-            );
-        }
-        // Find the last sample time from which some rerun still avoids the failure. After it,
-        // timing no longer matters.
-        let open = odds.iter().rposition(|odds| odds.failed < FUTURES).unwrap_or(0);
-        let most = odds[..=open].iter().map(|odds| odds.failed).max().unwrap_or(0);
-        let some = if fewest == most { fewest.to_string() } else { format!("{fewest} to {most}") };
-        let until = match odds.get(open + 1) {
-            Some(sure) => format!(" until {}", sure.at),
-            None => String::new(),
-        };
-        format!(
-            "The failure depends on timing{until}: it occurs in {some} of {FUTURES} reruns with \
-             other random timing."
-        )
     }
+}
+
+/// Describes the rise between two samples, with the most informative event of `chain` between them.
+fn describe_rise(
+    session: &Session,
+    chain: &Chain,
+    before: ProbabilitySample,
+    after: ProbabilitySample,
+) -> String {
+    let key_record = chain
+        .path
+        .iter()
+        .filter_map(|id| session.record(*id))
+        .filter(|record| (before.at..=after.at).contains(&record.at))
+        .max_by_key(|record| informativeness(record));
+    let terms = &session.scenario().protocol.entry().words;
+    let event = match key_record {
+        Some(record) => format!(", when {}", sentence(record, terms, Tense::Past)),
+        None => String::new(),
+    };
+    format!(
+        "The turning point was at {}{event}. With other random timing, {} of {FUTURES} \
+         reruns fail from just before it, and {} from just after.",
+        after.at, before.failed, after.failed
+    )
+}
+
+/// Says how much a failure without a turning point depends on timing.
+fn describe_timing_dependence(samples: &[ProbabilitySample]) -> String {
+    let Some(first) = samples.first() else { return String::new() };
+    let fewest = samples.iter().map(|sample| sample.failed).min().unwrap_or(0);
+    // At least 90% of the reruns fail from every sample time.
+    if fewest * 10 >= FUTURES * 9 {
+        return format!(
+            "The failure does not depend on timing: it occurs in {fewest} of {FUTURES} \
+             reruns with other random timing from {} on.",
+            first.at
+        );
+    }
+
+    // Find the last sample time from which some rerun still avoids the failure. After it, timing no
+    // longer matters.
+    let last_avoidable = samples.iter().rposition(|sample| sample.failed < FUTURES).unwrap_or(0);
+    let most = samples[..=last_avoidable].iter().map(|sample| sample.failed).max().unwrap_or(0);
+    let failed = if fewest == most { fewest.to_string() } else { format!("{fewest} to {most}") };
+    let until = match samples.get(last_avoidable + 1) {
+        Some(certain) => format!(" until {}", certain.at),
+        None => String::new(),
+    };
+    format!(
+        "The failure depends on timing{until}: it occurs in {failed} of {FUTURES} reruns with \
+         other random timing."
+    )
 }

@@ -2,10 +2,15 @@
 //!
 //! Suppose that n3 is flaky, and wins an election that n4 would have won without some other fault.
 //! The rerun without that fault is then harmless by coincidence. A fair rerun makes n4 flaky.
+//!
+//! A [`LeaderSwap`] describes such a rerun: here, n3 and n4 trade places in the faults' targets.
+//! `Leaders` records the elections of each run, `LeaderSwap::all` derives the swaps from them, and
+//! `LeaderSwap::apply` rewrites a rerun's inputs.
 
 use std::collections::BTreeSet;
 
-use crate::sim::script::directive::Cue;
+use super::pin_fault_targets::selectors_mut;
+use crate::sim::script::directive::ScriptLine;
 use crate::sim::{
     Address, EventKind, FaultId, Input, Instant, NodeSelector, Plan, ProtocolEvent, Record,
     TimedInput,
@@ -18,76 +23,139 @@ const OTHER_SEEDS: u64 = 3;
 
 /// The nodes that became leader in a run, in order.
 #[derive(Debug, Default)]
-pub(crate) struct Leaders(Vec<(Instant, Address)>);
+pub(crate) struct Leaders {
+    elections: Vec<Election>,
+}
+
+#[derive(Debug)]
+struct Election {
+    at: Instant,
+    winner: Address,
+}
+
+/// The leader at some time, and its successor.
+struct Succession {
+    current: Option<Address>,
+    next: Option<Address>,
+}
 
 impl Leaders {
     pub fn observe(&mut self, record: &Record) {
-        if matches!(record.what, EventKind::Noted(ProtocolEvent::Role { role, .. }) if role.leads())
+        if let EventKind::Noted(ProtocolEvent::Role { role, .. }) = record.what
+            && role.leads()
+            && let Some(winner) = record.who
         {
-            self.0.extend(record.who.map(|who| (record.at, who)));
+            self.elections.push(Election { at: record.at, winner });
         }
     }
 
     /// Returns the leader at `at`, and the next one if that is elected by `until`.
-    fn around(&self, at: Instant, until: Instant) -> [Option<Address>; 2] {
-        let (before, after) = self.0.split_at(self.0.partition_point(|it| it.0 < at));
-        [before.last(), after.first().filter(|it| it.0 <= until)].map(|it| Some(it?.1))
+    fn around(&self, at: Instant, until: Instant) -> Succession {
+        let earlier_count = self.elections.partition_point(|election| election.at < at);
+        let (earlier, later) = self.elections.split_at(earlier_count);
+        let next = later.first().filter(|election| election.at <= until);
+        Succession {
+            current: earlier.last().map(|election| election.winner),
+            next: next.map(|election| election.winner),
+        }
+    }
+}
+
+/// A leader of the run, and the node that leads instead in the rerun.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct LeaderPair {
+    in_run: Address,
+    in_rerun: Address,
+}
+
+impl LeaderPair {
+    /// Returns the pair if both runs have a leader, and the two differ.
+    fn of(in_run: Option<Address>, in_rerun: Option<Address>) -> Option<LeaderPair> {
+        let pair = LeaderPair { in_run: in_run?, in_rerun: in_rerun? };
+        (pair.in_run != pair.in_rerun).then_some(pair)
+    }
+
+    /// Maps each node of the pair to the other, and any other node to itself.
+    fn swap(self, node: Address) -> Address {
+        if node == self.in_run {
+            self.in_rerun
+        } else if node == self.in_rerun {
+            self.in_run
+        } else {
+            node
+        }
+    }
+}
+
+/// A fault that stays in the rerun, with the leaders of both runs at the time of its injection.
+struct RemainingFault<'a> {
+    id: FaultId,
+    at: Instant,
+    plan: &'a Plan,
+    in_run: Succession,
+    in_rerun: Succession,
+}
+
+impl RemainingFault<'_> {
+    fn targets(&self, node: Address) -> bool {
+        let mut targets = self.plan.steps.iter().filter_map(|(_, primitive)| primitive.held());
+        targets.any(|nodes| nodes.contains(&node))
+    }
+
+    /// Returns the current leaders of the two runs if they differ, or else their successors.
+    fn differing_leaders(&self) -> Option<LeaderPair> {
+        LeaderPair::of(self.in_run.current, self.in_rerun.current)
+            .or_else(|| LeaderPair::of(self.in_run.next, self.in_rerun.next))
+    }
+
+    /// Returns whether, after swapping `pair`, the fault hits the rerun's leader exactly if it hit
+    /// the run's.
+    fn keeps_role(&self, pair: LeaderPair) -> bool {
+        let hits_in_run = self.in_run.current.map(|leader| self.targets(leader));
+        let hits_in_rerun = self.in_rerun.current.map(|leader| self.targets(pair.swap(leader)));
+        hits_in_run == hits_in_rerun
     }
 }
 
 /// Two nodes that trade places in the targets of some faults.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LeaderSwap {
-    /// A leader of the run, and the node that leads instead in the rerun.
-    nodes: [Address; 2],
+    pair: LeaderPair,
     faults: BTreeSet<FaultId>,
     /// When the fault that calls for the swap is injected.
     at: Instant,
+    /// The seed to switch to at that time, or `None` to keep the run's own.
     seed: Option<u64>,
 }
 
 impl LeaderSwap {
-    /// Lists the swaps that let the faults up to `until` hit the same roles as in the run. `leaders`
-    /// are those of the run, and of its rerun without `omitted`.
+    /// Lists the swaps that let the faults up to `until` hit the same roles in the rerun without
+    /// `omitted` as in the run.
     pub fn all(
-        journal: &[TimedInput],
+        inputs: &[TimedInput],
         omitted: FaultId,
-        leaders: [&Leaders; 2],
+        run_leaders: &Leaders,
+        rerun_leaders: &Leaders,
         until: Instant,
     ) -> Vec<LeaderSwap> {
-        let faults = journal.iter().rev().filter_map(|it| match &it.input {
-            // A script's sentence is about one message, whatever the roles are.
-            Input::Inject(id, plan)
-                if *id != omitted && it.at <= until && Cue::of(&it.input).is_none() =>
+        let mut faults = Vec::new();
+        for timed in inputs.iter().rev() {
+            let Input::Inject(id, plan) = &timed.input else { continue };
+            // Skip a scripted step too: it acts on one particular message, whichever node leads.
+            if *id == omitted || timed.at > until || ScriptLine::from_input(&timed.input).is_some()
             {
-                Some(((*id, it.at), plan, leaders.map(|leaders| leaders.around(it.at, until))))
+                continue;
             }
-            _ => None,
-        });
+            let in_run = run_leaders.around(timed.at, until);
+            let in_rerun = rerun_leaders.around(timed.at, until);
+            faults.push(RemainingFault { id: *id, at: timed.at, plan, in_run, in_rerun });
+        }
+
+        // Keep one swap for each pair of nodes, starting with the newest fault.
         let mut swaps: Vec<LeaderSwap> = Vec::new();
-        for ((id, at), _, [run, rerun]) in faults.clone() {
-            let mut pairs =
-                run.into_iter().zip(rerun).filter_map(|(own, other)| Some([own?, other?]));
-            let Some(nodes) = pairs.find(|[own, other]| own != other) else { continue };
-            let affected =
-                faults.clone().filter(|(_, plan, _)| hits(plan, nodes[0]) != hits(plan, nodes[1]));
-            // A follower's fault never moves to the leader, so a failover that exposes it is a cause.
-            let (moved, kept): (Vec<_>, Vec<_>) = affected.partition(|(_, plan, [run, rerun])| {
-                run[0].map(|it| hits(plan, it)) == rerun[0].map(|it| hits(plan, swapped(nodes, it)))
-            });
-            // To part the faults of one node would make one more node faulty.
-            let parts_faults = nodes.iter().any(|node| {
-                [&moved, &kept].iter().all(|faults| faults.iter().any(|it| hits(it.1, *node)))
-            });
-            let swap = LeaderSwap {
-                nodes,
-                faults: moved.iter().map(|it| it.0.0).collect(),
-                at,
-                seed: None,
-            };
-            if swap.faults.contains(&id)
-                && !parts_faults
-                && swaps.iter().all(|it| it.nodes != nodes)
+        for fault in &faults {
+            if let Some(swap) = LeaderSwap::for_fault(fault, &faults)
+                && swaps.iter().all(|other| other.pair != swap.pair)
             {
                 swaps.push(swap);
             }
@@ -96,44 +164,68 @@ impl LeaderSwap {
         swaps
     }
 
-    /// Lists this swap with several seeds. If a violation recurs with only some of them, the omitted
-    /// fault did more than change the leader: it made the violation likelier.
-    pub fn repeated(&self) -> impl Iterator<Item = LeaderSwap> {
-        let seeds = [None].into_iter().chain((1..=OTHER_SEEDS).map(Some));
+    /// Returns the swap that moves `fault` to the rerun's leader, along with those of `all_faults`
+    /// that must move with it. Returns `None` if there is no fair way to do that.
+    fn for_fault(
+        fault: &RemainingFault<'_>,
+        all_faults: &[RemainingFault<'_>],
+    ) -> Option<LeaderSwap> {
+        let pair = fault.differing_leaders()?;
+        // A swap changes only the faults that target exactly one node of the pair. Of those, move
+        // the ones that then hit the same role as in the run. A follower's fault thus never moves
+        // to the leader, and an omitted fault whose failover exposed it remains a cause.
+        let (moved, unmoved): (Vec<_>, Vec<_>) = all_faults
+            .iter()
+            .filter(|other| other.targets(pair.in_run) != other.targets(pair.in_rerun))
+            .partition(|other| other.keeps_role(pair));
+
+        // Moving only some of a node's faults would make one more node faulty.
+        for node in [pair.in_run, pair.in_rerun] {
+            if moved.iter().any(|other| other.targets(node))
+                && unmoved.iter().any(|other| other.targets(node))
+            {
+                return None;
+            }
+        }
+        let faults: BTreeSet<FaultId> = moved.iter().map(|other| other.id).collect();
+        if !faults.contains(&fault.id) {
+            return None;
+        }
+        Some(LeaderSwap { pair, faults, at: fault.at, seed: None })
+    }
+
+    /// Lists this swap with the run's seed, and then with other seeds. If a violation recurs with
+    /// only some of them, the omitted fault did more than change the leader: it made the violation
+    /// likelier.
+    pub fn with_each_seed(&self) -> impl Iterator<Item = LeaderSwap> {
+        let seeds = std::iter::once(None).chain((1..=OTHER_SEEDS).map(Some));
         seeds.map(|seed| LeaderSwap { seed, ..self.clone() })
     }
 
-    /// Returns when the seed changes, and to what. Any earlier, it could change the leader again.
+    /// Returns when the seed changes, and to what. It changes only at the moved fault's injection,
+    /// because an earlier change could elect yet another leader.
     pub fn reseed(&self) -> Option<(Instant, u64)> {
         Some((self.at, self.seed?))
     }
 
-    pub fn apply(&self, mut journal: Vec<TimedInput>) -> Vec<TimedInput> {
-        for timed in &mut journal {
-            let plan = match &mut timed.input {
-                Input::Inject(fault, plan) if self.faults.contains(fault) => plan,
-                _ => continue,
-            };
-            let steps = plan.steps.iter_mut().map(|it| &mut it.1);
-            for primitive in steps.chain(plan.then.iter_mut().map(|it| &mut it.1)) {
-                let (one, two) = primitive.groups_mut();
-                for target in std::iter::once(one).chain(two) {
-                    if let NodeSelector::Only(nodes) = target {
-                        *nodes = nodes.iter().map(|it| swapped(self.nodes, *it)).collect();
-                    }
-                }
+    pub fn apply(&self, mut inputs: Vec<TimedInput>) -> Vec<TimedInput> {
+        for timed in &mut inputs {
+            if let Input::Inject(fault, plan) = &mut timed.input
+                && self.faults.contains(fault)
+            {
+                self.swap_targets(plan);
             }
         }
-        journal
+        inputs
     }
-}
 
-fn hits(plan: &Plan, node: Address) -> bool {
-    plan.steps.iter().filter_map(|it| it.1.held()).any(|nodes| nodes.contains(&node))
-}
-
-fn swapped(pair: [Address; 2], node: Address) -> Address {
-    pair.iter().position(|it| *it == node).map_or(node, |index| pair[1 - index])
+    fn swap_targets(&self, plan: &mut Plan) {
+        for selector in selectors_mut(plan) {
+            if let NodeSelector::Only(nodes) = selector {
+                *nodes = nodes.iter().map(|node| self.pair.swap(*node)).collect();
+            }
+        }
+    }
 }
 
 #[cfg(test)]
@@ -159,11 +251,12 @@ mod tests {
 
     /// In the run, n3 succeeds n1 at time 10. In the rerun, `successor` does.
     fn swapped_journals(faults: &[(u64, u16)], successor: Option<u16>) -> Vec<Vec<TimedInput>> {
-        let leaders = [Some(3), successor].map(|next| {
+        let [run, rerun] = [Some(3), successor].map(|next| {
             let nodes = [1].into_iter().chain(next).map(Address::Node);
-            Leaders([0, 10].map(Instant).into_iter().zip(nodes).collect())
+            let elections = [0, 10].map(Instant).into_iter().zip(nodes);
+            Leaders { elections: elections.map(|(at, winner)| Election { at, winner }).collect() }
         });
-        let swaps = LeaderSwap::all(&journal(faults), FaultId(1), leaders.each_ref(), Instant(99));
+        let swaps = LeaderSwap::all(&journal(faults), FaultId(1), &run, &rerun, Instant(99));
         swaps.iter().map(|it| it.apply(journal(faults))).collect()
     }
 

@@ -11,6 +11,7 @@ pub(crate) mod leader_swap;
 pub mod necessary_faults;
 pub mod pin_fault_targets;
 mod remedy_candidates;
+mod remedy_results;
 pub mod remedy_search;
 pub mod rerun;
 mod standard_fixes;

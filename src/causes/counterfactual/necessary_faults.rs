@@ -8,6 +8,10 @@
 //!
 //! The code is written as if rerun results were available immediately. If one is missing, it
 //! returns early and is called again later. Results are cached, so no rerun is repeated.
+//!
+//! A rerun's result is a `Shows`, which is ordered `Nothing < Alike < Exactly`. So
+//! `rerun_without(faults)? >= with_all_faults` means that the finding recurs without `faults` as
+//! closely as in an unchanged rerun.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,61 +34,86 @@ const SETS_MAX: usize = 3;
 /// ordered least likely first.
 pub type Suspect = (FaultId, Strength);
 
+/// Takes a set of faults to omit, and returns how closely that rerun reproduces the finding.
+type RerunWithout<'a> = dyn FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown> + 'a;
+
 /// Returns the candidate faults in `suspects` that caused the finding. Returns `None` if a rerun
-/// with all faults does not reproduce the finding. `ask` takes a set of faults to omit, and returns
-/// how closely that rerun reproduces the finding.
+/// with all faults does not reproduce the finding. `rerun_without` takes a set of faults to omit,
+/// and returns how closely that rerun reproduces the finding.
 ///
 /// # Errors
 /// Returns the rerun that is needed before the search can continue.
 pub fn decide(
     suspects: &[Suspect],
-    mut ask: impl FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown>,
+    mut rerun_without: impl FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown>,
 ) -> Result<Option<Causes>, Unknown> {
-    let mut causes = Causes::new();
-    let candidates: BTreeSet<FaultId> = suspects.iter().map(|(fault, _)| *fault).collect();
-    let whole = ask(&BTreeSet::new())?;
-    if whole == Shows::Nothing {
+    let with_all_faults = rerun_without(&BTreeSet::new())?;
+    if with_all_faults == Shows::Nothing {
         return Ok(None);
     }
+
     // If the finding recurs with all candidate faults omitted, none of them is a cause.
-    if ask(&candidates)? >= whole {
+    let mut causes = Causes::new();
+    let candidates: BTreeSet<FaultId> = suspects.iter().map(|(fault, _)| *fault).collect();
+    if rerun_without(&candidates)? >= with_all_faults {
         return Ok(Some(causes));
     }
+
     for (fault, strength) in suspects {
-        if ask(&BTreeSet::from([*fault]))? < required_match(*strength, whole) {
+        if rerun_without(&BTreeSet::from([*fault]))? < required_match(*strength, with_all_faults) {
             causes.insert(*fault, Confirmed::ButFor);
         }
     }
-    // Each iteration finds one minimal set of faults that reproduces the finding. `spent` collects
-    // those faults, so that the next iteration omits them and finds a different set.
-    let mut spent = BTreeSet::new();
+    add_minimal_sets(&mut causes, suspects, with_all_faults, &mut rerun_without)?;
+    Ok(Some(causes))
+}
+
+/// Adds the minimal sets of faults that reproduce the finding to `causes`, which holds the necessary
+/// faults. `with_all_faults` says how closely an unchanged rerun reproduces it.
+fn add_minimal_sets(
+    causes: &mut Causes,
+    suspects: &[Suspect],
+    with_all_faults: Shows,
+    rerun_without: &mut RerunWithout<'_>,
+) -> Result<(), Unknown> {
+    let is_strong = |fault: &FaultId| suspects.contains(&(*fault, Strength::Strong));
+    // The faults of the sets found so far. Later reruns omit them, and so find a different set.
+    let mut found: BTreeSet<FaultId> = BTreeSet::new();
+
     for _ in 0..SETS_MAX {
-        let left = |fault: &&FaultId| !causes.contains_key(*fault);
-        let rest: BTreeSet<FaultId> = candidates.iter().filter(left).copied().collect();
+        let candidates = suspects.iter().map(|(fault, _)| *fault);
+        let remaining: BTreeSet<FaultId> =
+            candidates.filter(|fault| !causes.contains_key(fault)).collect();
+
         // Stop early if the causes found so far explain the finding and the trace supports them
         // strongly, while it supports every remaining candidate only weakly.
-        let is_strong = |fault: &FaultId| suspects.contains(&(*fault, Strength::Strong));
-        if !rest.iter().any(is_strong) {
-            let minimal = |(fault, how): (&FaultId, &Confirmed)| {
-                is_strong(fault) && *how == Confirmed::Minimal
-            };
-            let did = causes.keys().any(is_strong) && spent.is_empty();
-            if causes.iter().any(minimal) || did && ask(&rest)? >= whole {
+        if !remaining.iter().any(is_strong) {
+            if found.iter().any(is_strong) {
+                break;
+            }
+            let has_strong_necessary_fault = found.is_empty() && causes.keys().any(is_strong);
+            if has_strong_necessary_fault && rerun_without(&remaining)? >= with_all_faults {
                 break;
             }
         }
-        let without: BTreeSet<FaultId> = spent.union(&rest).copied().collect();
-        if rest.is_empty() || ask(&spent)? < whole || ask(&without)? >= whole {
+
+        // There is another set only if the finding recurs with the remaining faults, and does not
+        // without them.
+        if remaining.is_empty() || rerun_without(&found)? < with_all_faults {
             break;
         }
-        let set = minimal_set(suspects, &rest, &spent, whole, &mut ask)?;
+        if rerun_without(&found.union(&remaining).copied().collect())? >= with_all_faults {
+            break;
+        }
+
+        let set = minimal_set(suspects, &remaining, &found, with_all_faults, rerun_without)?;
         if set.is_empty() {
             break;
         }
         causes.extend(set.iter().map(|fault| (*fault, Confirmed::Minimal)));
-        spent.extend(set);
+        found.extend(set);
     }
-    Ok(Some(causes))
+    Ok(())
 }
 
 /// Returns the faults that are necessary for the finding: omitting just that fault makes the rerun
@@ -95,37 +124,37 @@ pub fn decide(
 /// Returns the rerun that is needed before the search can continue.
 pub fn each_alone(
     suspects: &[Suspect],
-    mut ask: impl FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown>,
+    mut rerun_without: impl FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown>,
 ) -> Result<Causes, Unknown> {
-    let whole = ask(&BTreeSet::new())?;
+    let with_all_faults = rerun_without(&BTreeSet::new())?;
     let mut causes = Causes::new();
     for (fault, _) in suspects.iter().filter(|(_, strength)| *strength == Strength::Strong) {
-        if ask(&BTreeSet::from([*fault]))? < whole {
+        if rerun_without(&BTreeSet::from([*fault]))? < with_all_faults {
             causes.insert(*fault, Confirmed::ButFor);
         }
     }
     Ok(causes)
 }
 
-/// Returns a minimal set of faults that still reproduces the finding. It tries omitting the faults
-/// one at a time, and keeps each one that the finding needs.
+/// Returns a minimal subset of `candidates` that reproduces the finding without the `excluded`
+/// faults. It omits the candidates one at a time, and keeps each one that the finding needs.
 fn minimal_set(
     suspects: &[Suspect],
-    rest: &BTreeSet<FaultId>,
-    spent: &BTreeSet<FaultId>,
-    whole: Shows,
-    ask: &mut impl FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown>,
+    candidates: &BTreeSet<FaultId>,
+    excluded: &BTreeSet<FaultId>,
+    with_all_faults: Shows,
+    rerun_without: &mut RerunWithout<'_>,
 ) -> Result<BTreeSet<FaultId>, Unknown> {
-    let mut gone = spent.clone();
+    let mut omitted = excluded.clone();
     let mut needed = BTreeSet::new();
-    let mut level = whole;
-    for (fault, strength) in suspects.iter().filter(|(fault, _)| rest.contains(fault)) {
-        let mut without = gone.clone();
-        without.insert(*fault);
-        let shows = ask(&without)?;
-        if shows >= required_match(*strength, level) {
-            level = level.min(shows);
-            gone = without;
+    let mut current_match = with_all_faults;
+    for (fault, strength) in suspects.iter().filter(|(fault, _)| candidates.contains(fault)) {
+        let mut omitted_too = omitted.clone();
+        omitted_too.insert(*fault);
+        let rerun_match = rerun_without(&omitted_too)?;
+        if rerun_match >= required_match(*strength, current_match) {
+            current_match = current_match.min(rerun_match);
+            omitted = omitted_too;
         } else {
             needed.insert(*fault);
         }

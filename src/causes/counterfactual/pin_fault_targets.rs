@@ -2,35 +2,189 @@
 //!
 //! Removing one fault can change the leader, and with it the target of a later fault aimed at "the
 //! leader". A rerun therefore applies the remaining faults exactly as before: the same primitives,
-//! on the same nodes, at the same times.
+//! on the same nodes, at the same times. A *primitive* is one low-level step of a fault's `Plan`,
+//! such as cutting a link.
+//!
+//! - `pinned` and `pin` fix both times and targets, for reruns of a period that is over.
+//! - `named` and `name_targets` fix only the targets, for reruns that go on with a live run.
+//! - `without` removes faults, and `widened` extends one to a majority of the nodes.
 
+use std::iter::zip;
 use std::ops::ControlFlow;
 
 use crate::causes::containment::contained_by_placement::majority;
 use crate::causes::trace::index::Memory;
 use crate::lab::Session;
 use crate::sim::collections::SmallMap;
-use crate::sim::script::directive::{Cue, NO_FAULT};
+use crate::sim::script::directive::{NO_FAULT, ScriptLine};
 use crate::sim::{
     Address, EventId, EventKind, FaultId, FaultPrimitive, Input, Instant, NodeSelector, Plan,
     Record, Span, StartCondition, TimedInput, TraceLevel,
 };
 
+/// A fault primitive as it was applied, with its targets resolved to nodes.
+struct AppliedStep {
+    at: Instant,
+    primitive: FaultPrimitive,
+}
+
 /// Returns a session's inputs with each fault pinned. If the session has discarded records, the run
 /// is replayed to recover the applied primitives.
 pub fn pinned(session: &Session) -> Vec<TimedInput> {
-    pin(session.journal(), &applied_until(session, session.clock()).iter().collect::<Vec<_>>())
+    let applied = applied_until(session, session.clock());
+    pin(session.journal(), &applied.iter().collect::<Vec<_>>())
+}
+
+/// Rewrites each fault in `inputs` to use the times and target nodes at which it was actually
+/// applied. `applied` holds the trace records of the applied fault primitives.
+pub fn pin(inputs: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
+    let steps_by_fault = applied_by_fault(applied);
+    let mut pinned = inputs.to_vec();
+    for timed in &mut pinned {
+        // Leave a scripted step as it is. It already names its nodes, and it is triggered by a
+        // message instead of a time.
+        if ScriptLine::from_input(&timed.input).is_some() {
+            continue;
+        }
+        if let Input::Inject(fault, plan) = &mut timed.input {
+            let steps = steps_by_fault.get(fault).map_or(&[][..], Vec::as_slice);
+            *plan = pin_plan(plan, timed.at, steps);
+        }
+    }
+    pinned
+}
+
+/// Rewrites a fault's plan to the steps that were actually applied, with their actual times and
+/// targets. The other steps had no effect on the run.
+fn pin_plan(plan: &Plan, injected_at: Instant, applied: &[AppliedStep]) -> Plan {
+    let planned = planned_delays(plan);
+    let mut steps = Vec::new();
+    for step in applied {
+        let delay = step.at.since(injected_at);
+        // A step that ran at an unplanned time was waiting for a leader to be elected. Schedule it
+        // 1 µs later so that it still follows the election: at equal timestamps, scheduled inputs
+        // run before all other events.
+        let delay = if planned.contains(&delay) { delay } else { delay + Span(1) };
+        steps.push((StartCondition::After(delay), step.primitive.clone()));
+    }
+    if plan.guard.is_some() {
+        // A plan with a `guard` is a staged rollout, which halts at an unhealthy node. Keep the
+        // steps that were never applied, because the rollout may get further in a rerun.
+        steps.extend(plan.steps.iter().skip(applied.len()).cloned());
+    }
+    Plan { after: None, steps, then: Vec::new(), ..plan.clone() }
+}
+
+/// Lists the times after its injection for which `plan` schedules a primitive.
+fn planned_delays(plan: &Plan) -> Vec<Span> {
+    let mut delays = Vec::new();
+    for (start, _) in &plan.steps {
+        let StartCondition::After(delay) = *start else { continue };
+        delays.push(delay);
+        // The follow-ups (`then`) of a single step are timed from that step.
+        if plan.steps.len() == 1 {
+            delays.extend(plan.then.iter().map(|(follow_up_delay, _)| delay + *follow_up_delay));
+        }
+    }
+    delays
+}
+
+/// Returns the inputs of an ongoing session, with targets such as "the leader" replaced by the
+/// nodes that they resolved to. Unlike [`pinned`], this keeps the steps of each fault that have not
+/// been applied yet.
+pub fn named(session: &Session) -> Vec<TimedInput> {
+    // Only the faults that target a role need resolving, so the records are needed only until just
+    // after the last of those was applied.
+    let last_leader_fault = session
+        .faults()
+        .iter()
+        .filter(|(fault, _)| fault.spec.wants_leader())
+        .filter_map(|(fault, _)| session.fault_history(fault.id).applied)
+        .map(|applied| applied.at)
+        .max();
+    let applied = applied_until(session, last_leader_fault.unwrap_or_default() + Span(1));
+    name_targets(session.journal(), &applied.iter().collect::<Vec<_>>())
+}
+
+/// Like [`named`], with the records of the applied fault primitives.
+pub(crate) fn name_targets(inputs: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
+    let steps_by_fault = applied_by_fault(applied);
+    let mut inputs = inputs.to_vec();
+    for timed in &mut inputs {
+        if let Input::Inject(fault, plan) = &mut timed.input
+            && let Some(steps) = steps_by_fault.get(fault)
+        {
+            resolve_targets(plan, steps);
+        }
+    }
+    inputs
+}
+
+fn resolve_targets(plan: &mut Plan, applied: &[AppliedStep]) {
+    // Pair each planned target, such as "the leader", with the nodes that it resolved to. The trace
+    // records the applied steps in plan order, so the two lists can be zipped.
+    let mut resolutions = Vec::new();
+    for ((_, primitive), step) in zip(&plan.steps, applied) {
+        resolutions.extend(zip(groups(primitive).cloned(), groups(&step.primitive)));
+    }
+    for selector in selectors_mut(plan) {
+        if let Some(&(_, resolved)) = resolutions.iter().find(|(planned, _)| planned == selector) {
+            *selector = resolved.clone();
+        }
+    }
+}
+
+/// Returns `inputs`, minus the injection and healing of each fault for which `is_omitted` is true.
+pub fn without(inputs: &[TimedInput], is_omitted: impl Fn(FaultId) -> bool) -> Vec<TimedInput> {
+    let remaining = inputs.iter().filter(|timed| match &timed.input {
+        // `NO_FAULT` marks a scripted step that is not a fault, which a rerun always keeps.
+        Input::Inject(fault, _) | Input::Heal(fault) => *fault == NO_FAULT || !is_omitted(*fault),
+        Input::Set { .. } => true,
+    });
+    remaining.cloned().collect()
+}
+
+/// Returns a copy of `inputs` in which `fault` affects a majority: its original targets plus as
+/// many other nodes as needed. The faults' targets must already be resolved to nodes.
+pub fn widened(inputs: &[TimedInput], fault: FaultId, nodes: u16) -> Vec<TimedInput> {
+    let mut inputs = inputs.to_vec();
+    for timed in &mut inputs {
+        if let Input::Inject(id, plan) = &mut timed.input
+            && *id == fault
+        {
+            widen(plan, nodes);
+        }
+    }
+    inputs
+}
+
+fn widen(plan: &mut Plan, nodes: u16) {
+    let Some((_, first_primitive)) = plan.steps.first() else { return };
+    let (first_group, _) = first_primitive.groups();
+    let targets = first_group.members().to_vec();
+    let unaffected = (1..=nodes).map(Address::Node).filter(|node| !targets.contains(node));
+    let targets_first: Vec<Address> = targets.iter().copied().chain(unaffected).collect();
+    let (inside, outside) = targets_first.split_at(majority(nodes).max(targets.len()));
+
+    for (_, primitive) in &mut plan.steps {
+        for selector in groups_mut(primitive) {
+            // Replace the fault's original targets with `inside`, a majority that includes them.
+            // The other side of a partition becomes `outside`, the remaining nodes.
+            let group = if selector.members() == targets { inside } else { outside };
+            *selector = NodeSelector::Only(group.to_vec());
+        }
+    }
 }
 
 /// Returns the records of the applied fault primitives, at least up to `end`.
 fn applied_until(session: &Session, end: Instant) -> Vec<Record> {
-    if session.memory_begins() == EventId(0) {
+    let has_whole_trace = session.memory_begins() == EventId(0);
+    if has_whole_trace {
         return Memory::pulled(session).into_iter().cloned().collect();
     }
-    let journal = session.journal().to_vec();
-    let mut trial = session.trial(journal, TraceLevel::Milestones);
+    let mut replay = session.trial(session.journal().to_vec(), TraceLevel::Milestones);
     let mut applied = Vec::new();
-    trial.run(end, |record, _| {
+    replay.run(end, |record, _| {
         if matches!(record.what, EventKind::Pulled { .. }) {
             applied.push(record.clone());
         }
@@ -39,146 +193,33 @@ fn applied_until(session: &Session, end: Instant) -> Vec<Record> {
     applied
 }
 
-/// Rewrites each fault in `journal` to use the times and target nodes at which it was actually
-/// applied. `applied` holds the trace records of the applied fault primitives.
-pub fn pin(journal: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
-    let pulls = applied_by_fault(applied);
-    let pin_one = |timed: &TimedInput| match &timed.input {
-        // A sentence names its nodes, and waits for its message instead of a time.
-        Input::Inject(fault, plan) if Cue::of(&timed.input).is_none() => {
-            let applied = pulls.get(fault).map_or(&[][..], Vec::as_slice);
-            let input = Input::Inject(*fault, pin_plan(plan, timed.at, applied));
-            TimedInput { at: timed.at, input }
-        }
-        _ => timed.clone(),
-    };
-    journal.iter().map(pin_one).collect()
-}
-
-/// Returns the inputs of an ongoing session, with targets such as "the leader" replaced by the
-/// nodes that they resolved to. Unlike [`pinned`], this keeps the steps of each fault that have not
-/// been applied yet.
-pub fn named(session: &Session) -> Vec<TimedInput> {
-    let by_role = session.faults().into_iter().filter(|(fault, _)| fault.spec.wants_leader());
-    let onsets = by_role.filter_map(|(fault, _)| Some(session.fault_history(fault.id).applied?.1));
-    let applied = applied_until(session, onsets.max().unwrap_or_default() + Span(1));
-    name_targets(session.journal(), &applied.iter().collect::<Vec<_>>())
-}
-
-/// Like [`named`], with the records of the applied fault primitives.
-pub(crate) fn name_targets(journal: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
-    let pulls = applied_by_fault(applied);
-    let mut journal = journal.to_vec();
-    for timed in &mut journal {
-        let Input::Inject(fault, plan) = &mut timed.input else { continue };
-        let applied = pulls.get(fault).map_or(&[][..], Vec::as_slice);
-        // Map each planned target, such as "the leader", to the nodes that it resolved to. The
-        // trace records the applied steps in plan order, so the two lists can be zipped.
-        let known: Vec<(NodeSelector, NodeSelector)> = plan
-            .steps
-            .iter()
-            .zip(applied)
-            .flat_map(|((_, written), (_, primitive))| groups(written).zip(groups(primitive)))
-            .map(|(role, who)| (role.clone(), who.clone()))
-            .collect();
-        let primitives = plan.steps.iter_mut().map(|(_, primitive)| primitive);
-        for primitive in primitives.chain(plan.then.iter_mut().map(|(_, primitive)| primitive)) {
-            let (one, two) = primitive.groups_mut();
-            for target in std::iter::once(one).chain(two) {
-                if let Some((_, who)) = known.iter().find(|(role, _)| role == target) {
-                    *target = who.clone();
-                }
-            }
-        }
-    }
-    journal
-}
-
-fn groups(primitive: &FaultPrimitive) -> impl Iterator<Item = &NodeSelector> {
-    let (one, two) = primitive.groups();
-    std::iter::once(one).chain(two)
-}
-
-/// Returns the inputs in `journal`, minus the injection and healing of each fault for which `gone`
-/// is true.
-pub fn without(journal: &[TimedInput], gone: impl Fn(FaultId) -> bool) -> Vec<TimedInput> {
-    let stays = |timed: &&TimedInput| match &timed.input {
-        Input::Inject(fault, _) | Input::Heal(fault) => *fault == NO_FAULT || !gone(*fault),
-        Input::Set { .. } => true,
-    };
-    journal.iter().filter(stays).cloned().collect()
-}
-
-/// Returns a copy of `journal` in which `fault` affects a majority: its original targets plus as
-/// many other nodes as needed. The faults' targets must already be resolved to nodes.
-pub fn widened(journal: &[TimedInput], fault: FaultId, nodes: u16) -> Vec<TimedInput> {
-    let mut journal = journal.to_vec();
-    for timed in &mut journal {
-        if let Input::Inject(id, plan) = &mut timed.input
-            && *id == fault
-        {
-            widen(plan, nodes);
-        }
-    }
-    journal
-}
-
-fn widen(plan: &mut Plan, nodes: u16) {
-    let Some((_, first)) = plan.steps.first() else { return };
-    let targets = first.groups().0.members().to_vec();
-    let unaffected = (1..=nodes).map(Address::Node).filter(|who| !targets.contains(who));
-    let all: Vec<Address> = targets.iter().copied().chain(unaffected).collect();
-    let (within, outside) = all.split_at(majority(nodes).max(targets.len()));
-    for (_, primitive) in &mut plan.steps {
-        let (one, two) = primitive.groups_mut();
-        for target in std::iter::once(one).chain(two) {
-            // Replace the fault's original targets with `within`, a majority that includes them.
-            // The other side of a partition becomes `outside`, the remaining nodes.
-            let group = if target.members() == targets { within } else { outside };
-            *target = NodeSelector::Only(group.to_vec());
-        }
-    }
-}
-
-/// Groups the applied primitives and their times by fault.
-fn applied_by_fault(applied: &[&Record]) -> SmallMap<FaultId, Vec<(Instant, FaultPrimitive)>> {
-    let mut pulls: SmallMap<FaultId, Vec<(Instant, FaultPrimitive)>> = SmallMap::new();
+fn applied_by_fault(applied: &[&Record]) -> SmallMap<FaultId, Vec<AppliedStep>> {
+    let mut steps: SmallMap<FaultId, Vec<AppliedStep>> = SmallMap::new();
     for record in applied {
         if let EventKind::Pulled { fault, lever: primitive } = &record.what {
-            pulls.entry(*fault).or_default().push((record.at, (**primitive).clone()));
+            let step = AppliedStep { at: record.at, primitive: (**primitive).clone() };
+            steps.entry(*fault).or_default().push(step);
         }
     }
-    pulls
+    steps
 }
 
-/// Rewrites a fault's plan to the steps that were actually applied, with their actual times and
-/// targets. The other steps had no effect on the run.
-fn pin_plan(plan: &Plan, at: Instant, applied: &[(Instant, FaultPrimitive)]) -> Plan {
-    let begins = plan.steps.iter().filter_map(|(cue, _)| match cue {
-        StartCondition::After(after) => Some(*after),
-        StartCondition::OnLeader => None,
-    });
-    let follow = plan.then.iter().filter(|_| plan.steps.len() == 1).map(|(after, _)| *after);
-    let begins: Vec<Span> = begins.collect();
-    let follow = follow.flat_map(|after| begins.iter().map(move |begin| *begin + after));
-    let follow: Vec<Span> = follow.collect();
-    let planned = |after: Span| begins.contains(&after) || follow.contains(&after);
-    let steps = applied.iter().map(|(when, primitive)| {
-        let after = when.since(at);
-        // A step that ran at an unplanned time was waiting for a leader to be elected. Schedule it
-        // 1 µs later so that it still follows the election: at equal timestamps, scheduled inputs
-        // run before all other events.
-        let after = if planned(after) { after } else { after + Span(1) };
-        (StartCondition::After(after), primitive.clone())
-    });
-    let mut steps: Vec<(StartCondition, FaultPrimitive)> = steps.collect();
-    if plan.guard.is_some() {
-        // A plan with a `guard` is a staged rollout, which halts at an unhealthy node. Keep the
-        // steps that were never applied, because the rollout may get further in a rerun.
-        let came = steps.len();
-        steps.extend(plan.steps.iter().skip(came).cloned());
-    }
-    Plan { after: None, steps, then: Vec::new(), ..plan.clone() }
+/// Iterates over the targets of all of a plan's primitives, including the follow-up ones.
+pub(super) fn selectors_mut(plan: &mut Plan) -> impl Iterator<Item = &mut NodeSelector> {
+    let steps = plan.steps.iter_mut().map(|(_, primitive)| primitive);
+    let follow_ups = plan.then.iter_mut().map(|(_, primitive)| primitive);
+    steps.chain(follow_ups).flat_map(groups_mut)
+}
+
+/// Iterates over a primitive's targets. One on a link has two: the senders and the receivers.
+fn groups(primitive: &FaultPrimitive) -> impl Iterator<Item = &NodeSelector> {
+    let (first, second) = primitive.groups();
+    std::iter::once(first).chain(second)
+}
+
+fn groups_mut(primitive: &mut FaultPrimitive) -> impl Iterator<Item = &mut NodeSelector> {
+    let (first, second) = primitive.groups_mut();
+    std::iter::once(first).chain(second)
 }
 
 #[cfg(test)]
@@ -197,7 +238,11 @@ mod tests {
             ..Plan::default()
         };
         let resolved = power(NodeSelector::Only(vec![Address::Node(2)]));
-        let pinned_plan = pin_plan(&plan, Instant(1_000), &[(Instant(5_000), resolved.clone())]);
+        let pinned_plan = pin_plan(
+            &plan,
+            Instant(1_000),
+            &[AppliedStep { at: Instant(5_000), primitive: resolved.clone() }],
+        );
         assert_eq!(pinned_plan.steps, [(StartCondition::After(Span(4_001)), resolved)]);
     }
 
@@ -208,7 +253,11 @@ mod tests {
             ..Plan::default()
         };
         let resolved = power(NodeSelector::Only(vec![Address::Node(3)]));
-        let pinned_plan = pin_plan(&plan, Instant(1_000), &[(Instant(1_000), resolved.clone())]);
+        let pinned_plan = pin_plan(
+            &plan,
+            Instant(1_000),
+            &[AppliedStep { at: Instant(1_000), primitive: resolved.clone() }],
+        );
         assert_eq!(pinned_plan.steps, [(StartCondition::NOW, resolved)]);
     }
 

@@ -1,5 +1,8 @@
 //! Lists the configuration changes to try as remedies, and classifies their effect on the
 //! protocol's guarantees.
+//!
+//! A change toggles a *switch* (the on/off flag of a mechanism or protocol rule), overrides a
+//! setting such as a timeout, or changes the cluster, for example by adding nodes.
 
 use crate::lab::scenario::build_simulation::hampers_disks;
 use crate::lab::scenario::suggested_overrides;
@@ -10,6 +13,11 @@ use crate::sim::TraceLevel;
 use crate::sim::kernel::faults::disk_writes::{FSYNC, WATCHDOG};
 use crate::sim::model::work_queue::{CAPACITY_LIMIT, INBOX_FIRST};
 use crate::workloads::register::BREAKER;
+
+/// Maximum number of changes to timeouts that are tried early.
+const EARLY_TIMEOUTS_MAX: usize = 3;
+/// Number of other changes that are tried before those.
+const CHANGES_BEFORE_TIMEOUTS: usize = 3;
 
 /// The effect of a configuration change on the protocol's guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,7 +36,8 @@ pub(crate) enum SafetyEffect {
 
 pub(crate) fn safety_effect(change: &Change) -> SafetyEffect {
     match change {
-        // A repair that nobody waits for can still be on its way at the next read.
+        // Read repair guarantees nothing: no request waits for the repair, so it can still be in
+        // flight at the next read.
         Change::Switch { switch: "read_repair", on: true } => SafetyEffect::Tuning,
         Change::Switch { switch, on } => match (mechanisms::safety_role(switch), on) {
             (SafetyRole::Protects, true) | (SafetyRole::Weakens(_), false) => {
@@ -38,6 +47,7 @@ pub(crate) fn safety_effect(change: &Change) -> SafetyEffect {
             (SafetyRole::Weakens(risk), true) => SafetyEffect::Risk(risk),
             (SafetyRole::None, _) => SafetyEffect::Tuning,
         },
+        // Majority quorums always overlap.
         Change::Majorities => SafetyEffect::Guarantee,
         Change::Setting(_) if change.setting_name().ends_with(".cache.stale") => {
             SafetyEffect::Guarantee
@@ -47,59 +57,101 @@ pub(crate) fn safety_effect(change: &Change) -> SafetyEffect {
     }
 }
 
-/// Lists the configuration changes to try as remedies, most promising first. `written` is the
-/// scenario of `session`.
-pub(super) fn candidate_changes(session: &Session, written: &Scenario) -> Vec<Change> {
+/// Lists the changes to `scenario` to try as remedies for the failures of `session`, most promising
+/// first.
+pub(super) fn candidate_changes(session: &Session, scenario: &Scenario) -> Vec<Change> {
+    let switches = switch_states(session, scenario);
+    let mut changes = Change::all(scenario, &switches);
+    if session.custom_protocol().is_none() {
+        let has_breaker = switches.contains(&(BREAKER, true));
+        add_settings(&mut changes, session, scenario, has_breaker);
+    }
+    changes.retain(|change| {
+        !removes_protection(change, scenario)
+            && !adds_too_few_nodes(change, scenario)
+            && change.affects(session)
+            && keeps_quorum_overlap(change, scenario)
+    });
+    changes
+}
+
+/// Lists the switches that a remedy may toggle, each with whether it is on.
+fn switch_states(session: &Session, scenario: &Scenario) -> Vec<(&'static str, bool)> {
     let mut switches = session.trial(Vec::new(), TraceLevel::Nothing).world().scene().switches;
-    // `switches` lists the feature toggles of a run with no faults. Add `WATCHDOG` and
-    // `INBOX_FIRST` if they apply, because the simulator lists them only after a relevant fault has
-    // been injected.
-    if hampers_disks(written) && !switches.iter().any(|(name, _)| *name == WATCHDOG) {
+    // `switches` comes from a run with no faults, but the simulator lists some switches only once a
+    // relevant fault has been injected. Add the disk watchdog if the scenario has disk faults.
+    if hampers_disks(scenario) && !switches.iter().any(|(name, _)| *name == WATCHDOG) {
         switches.push((WATCHDOG, false));
     }
-    let is_off = |name: &&str| written.switches.iter().any(|it| it.switch == *name && !it.on);
-    switches.extend([INBOX_FIRST, FSYNC].into_iter().filter(is_off).map(|name| (name, false)));
-    let rules = session.facts().rules;
-    switches.retain(|(name, _)| !rules.contains(name));
-    switches.extend(rules.iter().copied().filter(is_off).map(|name| (name, false)));
-    let mut changes = Change::all(written, &switches);
-    if session.custom_protocol().is_none() {
-        let faults = session.faults().into_iter();
-        let faulty = faults.flat_map(|(it, _)| session.targets_of(it.id).unwrap_or_default());
-        let faulty: Vec<_> = faulty.copied().collect();
-        // A long run tries only the first few changes.
-        let timeouts = suggested_overrides::useful_timeouts(written, &faulty);
-        let place = changes.len().min(3);
-        changes.splice(place..place, timeouts.into_iter().take(3).map(Change::Setting));
-        let mut settings = suggested_overrides::settings(written, &faulty);
-        if switches.contains(&(BREAKER, true)) {
-            settings.extend(suggested_overrides::client_breaker_settings(written));
-        }
-        for change in settings.into_iter().map(Change::Setting) {
-            if !changes.contains(&change) {
-                changes.push(change);
-            }
+    // Likewise add these two if the scenario switches them off.
+    for name in [INBOX_FIRST, FSYNC] {
+        if scenario.is_switched_off(name) {
+            switches.push((name, false));
         }
     }
-    let is_limited = written.switches.iter().any(|it| it.switch == CAPACITY_LIMIT && it.on);
-    let can_overload = written.service.is_some() || is_limited;
-    // Do not suggest disabling a protective mechanism, since that could help only by chance. The
-    // exception is `retry`: retries can overload the nodes, so disabling them can really help.
-    changes.retain(|change| match change {
-        Change::Switch { switch, on: false } if safety_effect(change) == SafetyEffect::Tuning => {
-            *switch == "retry" && can_overload
+
+    // List the protocol's rules only if they are off.
+    let rules = session.facts().rules;
+    switches.retain(|(name, _)| !rules.contains(name));
+    for &rule in rules {
+        if scenario.is_switched_off(rule) {
+            switches.push((rule, false));
         }
-        _ => true,
-    });
-    // As long as the cluster does not survive the loss of its largest zone, adding nodes only
-    // changes which zone's failure stops it.
-    changes.retain(|change| {
-        !matches!(change, Change::Nodes(_))
-            || change.apply(written).is_some_and(|larger| tolerates_any_domain(&larger))
-    });
-    // Drop changes after which quorums no longer overlap, as when nodes are added but the quorum
-    // size is fixed.
-    let is_sound = |changed: Scenario| quorums_intersect(&changed) || !quorums_intersect(written);
-    changes.retain(|it| it.affects(session) && it.apply(written).is_some_and(is_sound));
-    changes
+    }
+    switches
+}
+
+/// Adds changes to timeouts and other settings. `has_breaker` says whether the clients use a circuit
+/// breaker.
+fn add_settings(
+    changes: &mut Vec<Change>,
+    session: &Session,
+    scenario: &Scenario,
+    has_breaker: bool,
+) {
+    let mut faulty_nodes = Vec::new();
+    for (fault, _) in session.faults() {
+        faulty_nodes.extend_from_slice(session.targets_of(fault.id).unwrap_or_default());
+    }
+
+    // Put the timeouts near the front, because a long run tries only the first few changes.
+    let timeouts = suggested_overrides::useful_timeouts(scenario, &faulty_nodes);
+    let early_timeouts = timeouts.into_iter().take(EARLY_TIMEOUTS_MAX).map(Change::Setting);
+    let position = changes.len().min(CHANGES_BEFORE_TIMEOUTS);
+    changes.splice(position..position, early_timeouts);
+
+    let mut settings = suggested_overrides::settings(scenario, &faulty_nodes);
+    if has_breaker {
+        settings.extend(suggested_overrides::client_breaker_settings(scenario));
+    }
+    for change in settings.into_iter().map(Change::Setting) {
+        if !changes.contains(&change) {
+            changes.push(change);
+        }
+    }
+}
+
+/// Returns whether `change` disables a protective mechanism, which could help only by chance. The
+/// exception is `retry`: retries can overload the nodes, so disabling them can really help.
+fn removes_protection(change: &Change, scenario: &Scenario) -> bool {
+    let Change::Switch { switch, on: false } = change else { return false };
+    let has_capacity_limit =
+        scenario.switches.iter().any(|planned| planned.switch == CAPACITY_LIMIT && planned.on);
+    let can_overload = scenario.service.is_some() || has_capacity_limit;
+    let relieves_overload = *switch == "retry" && can_overload;
+    safety_effect(change) == SafetyEffect::Tuning && !relieves_overload
+}
+
+/// Returns whether `change` adds nodes to a cluster that still does not survive the loss of its
+/// largest zone. That only changes which zone's failure stops it.
+fn adds_too_few_nodes(change: &Change, scenario: &Scenario) -> bool {
+    matches!(change, Change::Nodes(_))
+        && !change.apply(scenario).is_some_and(|larger| tolerates_any_domain(&larger))
+}
+
+/// Returns whether `change` is valid, and quorums that overlapped still do. They may not if nodes
+/// are added but the quorum size is fixed.
+fn keeps_quorum_overlap(change: &Change, scenario: &Scenario) -> bool {
+    let Some(changed) = change.apply(scenario) else { return false };
+    quorums_intersect(&changed) || !quorums_intersect(scenario)
 }

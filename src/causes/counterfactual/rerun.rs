@@ -3,10 +3,14 @@
 //! Runs are chaotic: delaying one message by a microsecond can elect a different leader and make
 //! different requests fail. A finding is therefore matched in two ways. *Exactly* means the same
 //! property and subject. *Alike* means the same property for any subject at about the same time.
+//!
+//! A finding is a problem that an oracle (a property checker) has reported. Its *subject* is what
+//! it is about, such as a node or a request. A [`Retrial`] is one rerun. It takes a [`Question`],
+//! which says what to change, and the [`FindingCriteria`] to look for, and produces an [`Answer`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::incremental_run::IncrementalRun;
+use super::incremental_run::{Advance, IncrementalRun};
 use super::pin_fault_targets;
 use crate::causes::containment::QUORUM;
 #[doc(hidden)]
@@ -79,6 +83,7 @@ pub struct FindingCriteria {
     /// property that they protect.
     is_mechanism: bool,
     subject: Subject,
+    /// Whether the rerun must trace every message.
     with_messages: bool,
     /// Start time of the request, if the finding is about one. A request that starts much earlier
     /// in a rerun does not match, since it is waiting for a different reason.
@@ -86,6 +91,7 @@ pub struct FindingCriteria {
     /// Earliest time at which a finding in the rerun counts as a match. It excludes any earlier
     /// violation that the original run had for the same property and subject.
     since: Instant,
+    /// Time of the original finding.
     at: Instant,
     /// Latest time at which a finding in the rerun counts as a match.
     until: Instant,
@@ -98,19 +104,21 @@ impl FindingCriteria {
         finding: &Finding,
         signals: impl Iterator<Item = &'a Signal>,
     ) -> FindingCriteria {
-        let (property, subject) = (finding.property, finding.subject);
-        let mut since = Instant(finding.at.0.saturating_sub(GRACE.0));
+        let Finding { property, subject, at, .. } = *finding;
+        // Start no earlier than the end of the previous violation with this property and subject.
+        let mut since = at.saturating_sub(GRACE);
         for signal in signals.take_while(|signal| signal.event() < finding.event) {
-            if let Signal::Cleared { at, .. } = signal
+            if let Signal::Cleared { at: cleared_at, .. } = signal
                 && signal.property() == property
                 && signal.subject() == subject
             {
-                since = since.max(*at);
+                since = since.max(*cleared_at);
             }
         }
+        // A contained error has the grade `Deviation`, but no oracle reports such an error under
+        // that name.
         let is_mechanism = finding.grade == Severity::Deviation
             && oracles::find(property).is_none_or(|kind| kind.grade != Severity::Deviation);
-        let (at, until) = (finding.at, finding.at + GRACE);
         FindingCriteria {
             property,
             is_mechanism,
@@ -119,7 +127,7 @@ impl FindingCriteria {
             requested_at: None,
             since,
             at,
-            until,
+            until: at + GRACE,
         }
     }
 
@@ -144,6 +152,7 @@ impl FindingCriteria {
 
     /// Returns the trace level that a rerun needs to detect the finding.
     fn trace_level(&self) -> TraceLevel {
+        // A quorum's masking shows only in dropped messages, so it needs the full trace.
         if self.with_messages || self.property == QUORUM {
             TraceLevel::Everything
         } else {
@@ -154,109 +163,112 @@ impl FindingCriteria {
     /// Returns how closely a rerun's finding about the subject `other` matches the original
     /// finding. Epoch and log slot numbers are ignored, because they differ between runs.
     fn match_quality(&self, other: Subject) -> Shows {
-        let same = match (self.subject, other) {
-            (Subject::Epoch(_), Subject::Epoch(_)) | (Subject::Slot(_), Subject::Slot(_)) => true,
-            (one, other) => one == other,
-        };
-        if same { Shows::Exactly } else { Shows::Alike }
-    }
-}
-
-/// The start times of requests, and their latency bound.
-#[derive(Clone, Debug)]
-struct RequestTimes {
-    pub started: BTreeMap<(Address, u32), Instant>,
-    pub slo: Span,
-}
-
-impl RequestTimes {
-    /// Returns the time at which a failure began. A slow or unanswered request fails when it
-    /// exceeds the latency bound.
-    pub fn failed_since(&self, failure: &Finding) -> Instant {
-        let made = self.started_at(failure.subject);
-        made.map_or(failure.at, |made| failure.at.min(made + self.slo))
-    }
-
-    /// If `subject` is a request, returns the time at which it started.
-    fn started_at(&self, subject: Subject) -> Option<Instant> {
-        match subject {
-            Subject::Call(client, serial) => self.started.get(&(client, serial)).copied(),
-            _ => None,
+        match (self.subject, other) {
+            (Subject::Epoch(_), Subject::Epoch(_)) | (Subject::Slot(_), Subject::Slot(_)) => {
+                Shows::Exactly
+            }
+            _ if self.subject == other => Shows::Exactly,
+            _ => Shows::Alike,
         }
     }
+}
+
+/// The run that a rerun repeats, and the finding that it looks for.
+pub(crate) struct RerunSetup<'a> {
+    pub scenario: &'a Scenario,
+    /// If given, this runs instead of the scenario's protocol.
+    pub custom_protocol: Option<&'a CustomProtocol>,
+    pub seed: u64,
+    pub inputs: &'a [TimedInput],
+    pub criteria: &'a FindingCriteria,
+    /// Time at which the first fault was applied in the original run.
+    pub first_fault_at: Instant,
+    /// The end of the original run.
+    pub end: Instant,
+}
+
+impl RerunSetup<'_> {
+    /// Returns the inputs of the rerun that answers `question`.
+    fn inputs_for(&self, question: &Question) -> Vec<TimedInput> {
+        match question {
+            Question::Without(omitted) | Question::Rest(omitted) => {
+                pin_fault_targets::without(self.inputs, |fault| omitted.contains(&fault))
+            }
+            Question::AsWritten(omitted) => {
+                pin_fault_targets::without(self.inputs, |fault| fault == *omitted)
+            }
+            Question::SwitchedOff(switch) => with_switch_off(self.inputs, switch),
+            Question::Majority(fault) => {
+                pin_fault_targets::widened(self.inputs, *fault, self.scenario.nodes)
+            }
+        }
+    }
+}
+
+/// Turns `switch` off at the start. Removes every other input that toggles it, so that the mechanism
+/// stays disabled for the whole rerun.
+fn with_switch_off(inputs: &[TimedInput], switch: &'static str) -> Vec<TimedInput> {
+    let turn_off = TimedInput { at: Instant::ZERO, input: Input::Set { switch, on: false } };
+    let others = inputs.iter().filter(
+        |timed| !matches!(timed.input, Input::Set { switch: toggled, .. } if toggled == switch),
+    );
+    std::iter::once(turn_off).chain(others.cloned()).collect()
 }
 
 /// An incremental rerun that answers one [`Question`].
 #[derive(Clone, Debug)]
 pub struct Retrial {
     pub(crate) run: IncrementalRun,
-    criteria: FindingCriteria,
-    /// Time at which the first fault was applied in the original run.
-    first_fault_at: Instant,
-    active: BTreeSet<Subject>,
-    request_times: RequestTimes,
-    answer: Answer,
+    observer: Observer,
 }
 
 impl Retrial {
-    /// Prepares the rerun that answers `question`.
+    /// Prepares the rerun that answers `question`. `first_fault_at` is the time at which the first
+    /// fault was applied in the original run, and `end` is the end of that run.
     ///
     /// A rerun that only checks whether the finding recurs stops shortly after the finding's
     /// original time. Other reruns, such as one with a mechanism disabled, continue to the end of
     /// the original run, because new failures may appear late.
     pub fn new(
         (scenario, seed): (&Scenario, u64),
-        journal: &[TimedInput],
-        looked_for: (&FindingCriteria, Instant, Instant),
-        question: &Question,
-    ) -> Retrial {
-        Retrial::with_protocol((scenario, None, seed), journal, looked_for, question)
-    }
-
-    /// Like [`Retrial::new`], but runs `custom` instead of the scenario's protocol if it is given.
-    pub(crate) fn with_protocol(
-        (scenario, custom, seed): (&Scenario, Option<&CustomProtocol>, u64),
-        journal: &[TimedInput],
+        inputs: &[TimedInput],
         (criteria, first_fault_at, end): (&FindingCriteria, Instant, Instant),
         question: &Question,
     ) -> Retrial {
-        let (journal, until) = match question {
-            Question::Without(gone) => {
-                (pin_fault_targets::without(journal, |fault| gone.contains(&fault)), criteria.until)
-            }
-            Question::Rest(gone) => {
-                (pin_fault_targets::without(journal, |fault| gone.contains(&fault)), end)
-            }
-            Question::AsWritten(gone) => {
-                (pin_fault_targets::without(journal, |fault| fault == *gone), criteria.until)
-            }
-            Question::SwitchedOff(switch) => {
-                let input = Input::Set { switch, on: false };
-                let off = TimedInput { at: Instant::ZERO, input };
-                // Remove every input that toggles `switch`, so that the mechanism stays disabled
-                // for the whole rerun.
-                let stays = |placed: &&TimedInput| match placed.input {
-                    Input::Set { switch: other, .. } => other != *switch,
-                    _ => true,
-                };
-                let rest = journal.iter().filter(stays).cloned();
-                (std::iter::once(off).chain(rest).collect(), end)
-            }
-            Question::Majority(fault) => {
-                (pin_fault_targets::widened(journal, *fault, scenario.nodes), end)
-            }
-        };
-        Retrial {
-            run: IncrementalRun::new(
-                Trial::with_protocol(scenario, custom, seed, journal, criteria.trace_level()),
-                until,
-            ),
-            criteria: criteria.clone(),
+        let setup = RerunSetup {
+            scenario,
+            custom_protocol: None,
+            seed,
+            inputs,
+            criteria,
             first_fault_at,
+            end,
+        };
+        Retrial::from_setup(&setup, question)
+    }
+
+    /// Like [`Retrial::new`], but can run a custom protocol.
+    pub(crate) fn from_setup(setup: &RerunSetup<'_>, question: &Question) -> Retrial {
+        let until = match question {
+            Question::Without(_) | Question::AsWritten(_) => setup.criteria.until,
+            Question::Rest(_) | Question::SwitchedOff(_) | Question::Majority(_) => setup.end,
+        };
+        let trial = Trial::with_protocol(
+            setup.scenario,
+            setup.custom_protocol,
+            setup.seed,
+            setup.inputs_for(question),
+            setup.criteria.trace_level(),
+        );
+        let observer = Observer {
+            criteria: setup.criteria.clone(),
+            first_fault_at: setup.first_fault_at,
+            slo: setup.scenario.bounds.on_time,
+            request_starts: BTreeMap::new(),
             active: BTreeSet::new(),
-            request_times: RequestTimes { started: BTreeMap::new(), slo: scenario.bounds.on_time },
             answer: Answer::default(),
-        }
+        };
+        Retrial { run: IncrementalRun::new(trial, until), observer }
     }
 
     /// Simulates about `events_max` more events. Returns the number simulated, and the result if
@@ -271,8 +283,8 @@ impl Retrial {
         events_max: u64,
         watch: impl FnMut(&Record, &[Signal]),
     ) -> (u64, Option<Answer>) {
-        let (spent, is_done) = self.advance(events_max, self.run.until, watch);
-        (spent, is_done.then(|| self.conclude()))
+        let Advance { simulated, is_done } = self.advance(events_max, self.run.until, watch);
+        (simulated, is_done.then(|| self.conclude()))
     }
 
     /// Simulates up to `target`, with no event limit.
@@ -285,42 +297,18 @@ impl Retrial {
         events_max: u64,
         stop: Instant,
         mut watch: impl FnMut(&Record, &[Signal]),
-    ) -> (u64, bool) {
-        let Retrial { run, criteria, first_fault_at, active, request_times, answer } = self;
-        run.advance(events_max, stop, |record, signals| {
+    ) -> Advance {
+        self.run.advance(events_max, stop, |record, signals| {
             watch(record, signals);
-            match_containment(criteria, record, answer);
-            match record.what {
-                EventKind::Noted(ProtocolEvent::Contained { by, .. }) => {
-                    *answer.ruled.entry(by).or_default() += 1;
-                }
-                EventKind::Client(ClientReport::Called { call, .. }) => {
-                    request_times.started.insert((call.client, call.serial), record.at);
-                }
-                _ => {}
-            }
-            if record.at >= *first_fault_at {
-                collect_errors(signals, answer);
-            }
-            for signal in signals {
-                if let Some(finding) = signal.raised() {
-                    count_failure(finding, request_times, answer);
-                }
-                let made =
-                    signal.raised().and_then(|finding| request_times.started_at(finding.subject));
-                if made.zip(criteria.requested_at).is_none_or(|(made, asked)| made + GRACE >= asked)
-                {
-                    match_signal(criteria, signal, active, answer);
-                }
-            }
+            self.observer.observe(record, signals);
         })
     }
 
-    /// Returns a copy of the current state that continues with the random seed `salt`.
+    /// Returns a copy of the current state that continues with another random seed.
     #[must_use]
-    pub fn other_future(&self, salt: u64) -> Retrial {
+    pub fn other_future(&self, seed: u64) -> Retrial {
         let mut other = self.clone();
-        other.run.trial.reseed(salt);
+        other.run.trial.reseed(seed);
         other
     }
 
@@ -330,83 +318,130 @@ impl Retrial {
     /// time, however early it began. Overdue requests count as failed, even if no oracle has
     /// reported them yet.
     fn conclude(&mut self) -> Answer {
-        let mut answer = std::mem::take(&mut self.answer);
-        let open = self.run.trial.oracles().truth().history().open();
-        let late = open.map(|call| (call.call, call.called_at + self.request_times.slo));
-        let late = late.filter(|(_, since)| *since < self.run.until);
-        answer.failed_at.extend(late.map(|((client, n), since)| (Subject::Call(client, n), since)));
-        if self.active.contains(&self.criteria.subject) {
+        let mut answer = std::mem::take(&mut self.observer.answer);
+        for pending in self.run.trial.oracles().truth().history().open() {
+            let (client, serial) = pending.call;
+            let deadline = pending.called_at + self.observer.slo;
+            if deadline < self.run.until {
+                answer.failed_at.push((Subject::Call(client, serial), deadline));
+            }
+        }
+        if self.observer.active.contains(&self.observer.criteria.subject) {
             answer.shows = Shows::Exactly;
         }
         answer
     }
 }
 
-/// Adds the internal errors and invariant violations raised in `signals` to the rerun's result.
-fn collect_errors(signals: &[Signal], answer: &mut Answer) {
-    let raised = signals.iter().filter_map(Signal::raised);
-    let errors = raised.filter(|f| matches!(f.grade, Severity::Deviation | Severity::Breach));
-    answer.errors.extend(errors.map(|finding| (finding.property, finding.subject)));
+/// Builds the [`Answer`] from the records and oracle signals of a rerun.
+#[derive(Clone, Debug)]
+struct Observer {
+    criteria: FindingCriteria,
+    /// Time at which the first fault was applied in the original run.
+    first_fault_at: Instant,
+    /// The latency bound of a request.
+    slo: Span,
+    /// When each request started, keyed by (client, serial number).
+    request_starts: BTreeMap<(Address, u32), Instant>,
+    /// The subjects of the exact matches that are in effect at the time of the original finding.
+    active: BTreeSet<Subject>,
+    answer: Answer,
 }
 
-/// If the finding to reproduce is that a mechanism contained an error, checks whether `record`
-/// reproduces it and updates `answer`.
-fn match_containment(sought: &FindingCriteria, record: &Record, answer: &mut Answer) {
-    let by = match record.what {
-        EventKind::Noted(ProtocolEvent::Contained { by, .. }) => by,
-        // Treat a message lost to a fault or a stopped recipient as an error that the quorum
-        // masked. `because` then lists that reason as well as the send, so it has several entries.
-        EventKind::Withheld { .. } if record.because.len() > 1 => QUORUM,
-        _ => return,
-    };
-    if let Some(who) = record.who
-        && sought.is_mechanism
-        && by == sought.property
-        && (sought.since..=sought.until).contains(&record.at)
-    {
-        answer.shows = answer.shows.max(sought.match_quality(Subject::Node(who)));
-    }
-}
-
-/// Adds `finding` to the rerun's result if it is a failure, a safety violation or a stall.
-fn count_failure(finding: &Finding, calls: &RequestTimes, answer: &mut Answer) {
-    if matches!(finding.grade, Severity::Failure | Severity::Breach | Severity::Stall) {
-        answer.failures.insert((finding.property, finding.subject));
-    }
-    if finding.grade == Severity::Failure {
-        answer.failed_at.push((finding.subject, calls.failed_since(finding)));
-    }
-}
-
-/// Checks whether an oracle signal from the rerun reproduces the original finding, and updates
-/// `answer`.
-fn match_signal(
-    sought: &FindingCriteria,
-    signal: &Signal,
-    active: &mut BTreeSet<Subject>,
-    answer: &mut Answer,
-) {
-    match signal {
-        Signal::Raised(finding) => {
-            if finding.property != sought.property || finding.at > sought.until {
-                return;
+impl Observer {
+    fn observe(&mut self, record: &Record, signals: &[Signal]) {
+        match record.what {
+            EventKind::Noted(ProtocolEvent::Contained { by: mechanism, .. }) => {
+                *self.answer.ruled.entry(mechanism).or_default() += 1;
+                self.match_containment(record, mechanism);
             }
-            let found = sought.match_quality(finding.subject);
-            if finding.at <= sought.at && found == Shows::Exactly {
-                active.insert(finding.subject);
+            // Treat a message lost to a fault or a stopped recipient as an error that the quorum
+            // masked. `because` then lists that reason as well as the send, so it has several
+            // entries.
+            EventKind::Withheld { .. } if record.because.len() > 1 => {
+                self.match_containment(record, QUORUM);
             }
-            // Ignore a finding before `sought.since`, unless it is about the same request as the
-            // original finding. That request may finish sooner in the rerun and still be too slow.
-            let is_same =
-                found == Shows::Exactly && sought.requested_at.is_some_and(|at| at < finding.at);
-            if finding.at >= sought.since || is_same {
-                answer.shows = answer.shows.max(found);
+            EventKind::Client(ClientReport::Called { call, .. }) => {
+                self.request_starts.insert((call.client, call.serial), record.at);
+            }
+            _ => {}
+        }
+
+        for signal in signals {
+            match signal {
+                Signal::Raised(finding) => {
+                    self.add_finding(finding, record.at);
+                    self.match_finding(finding);
+                }
+                // A violation that ends by the time of the original finding is not active then.
+                Signal::Cleared { property, subject, at, .. } => {
+                    if *property == self.criteria.property && *at <= self.criteria.at {
+                        self.active.remove(subject);
+                    }
+                }
             }
         }
-        Signal::Cleared { property, subject, at, .. } => {
-            if *property == sought.property && *at <= sought.at {
-                active.remove(subject);
-            }
+    }
+
+    /// If the original finding is that a mechanism contained an error, checks whether `mechanism`
+    /// reproduces it at `record`.
+    fn match_containment(&mut self, record: &Record, mechanism: &str) {
+        let criteria = &self.criteria;
+        if let Some(node) = record.who
+            && criteria.is_mechanism
+            && mechanism == criteria.property
+            && (criteria.since..=criteria.until).contains(&record.at)
+        {
+            self.answer.shows = self.answer.shows.max(criteria.match_quality(Subject::Node(node)));
         }
+    }
+
+    /// Adds `finding`, which an oracle raised at `now`, to the errors and failures of the answer.
+    fn add_finding(&mut self, finding: &Finding, now: Instant) {
+        let Finding { property, subject, grade, at, .. } = *finding;
+        if matches!(grade, Severity::Deviation | Severity::Breach) && now >= self.first_fault_at {
+            self.answer.errors.insert((property, subject));
+        }
+        if matches!(grade, Severity::Failure | Severity::Breach | Severity::Stall) {
+            self.answer.failures.insert((property, subject));
+        }
+        if grade == Severity::Failure {
+            // A slow or unanswered request fails when it exceeds the latency bound.
+            let since = self.request_start(subject).map_or(at, |start| at.min(start + self.slo));
+            self.answer.failed_at.push((subject, since));
+        }
+    }
+
+    /// Checks whether a finding of the rerun reproduces the original finding.
+    fn match_finding(&mut self, finding: &Finding) {
+        let criteria = &self.criteria;
+        if finding.property != criteria.property || finding.at > criteria.until {
+            return;
+        }
+        // A request that started much earlier than the original one waits for another reason.
+        if let Some(original_start) = criteria.requested_at
+            && let Some(start) = self.request_start(finding.subject)
+            && start + GRACE < original_start
+        {
+            return;
+        }
+
+        let quality = criteria.match_quality(finding.subject);
+        if finding.at <= criteria.at && quality == Shows::Exactly {
+            self.active.insert(finding.subject);
+        }
+        // Ignore a finding before `criteria.since`, unless it is about the same request as the
+        // original finding. That request may finish sooner in the rerun and still be too slow.
+        let is_same_request =
+            quality == Shows::Exactly && criteria.requested_at.is_some_and(|at| at < finding.at);
+        if finding.at >= criteria.since || is_same_request {
+            self.answer.shows = self.answer.shows.max(quality);
+        }
+    }
+
+    /// If `subject` is a request, returns the time at which it started.
+    fn request_start(&self, subject: Subject) -> Option<Instant> {
+        let Subject::Call(client, serial) = subject else { return None };
+        self.request_starts.get(&(client, serial)).copied()
     }
 }

@@ -1,8 +1,13 @@
-//! The standard fixes for particular failures of a service graph.
+//! The standard fixes for two errors in a service graph: a timeout on the wait for a connection
+//! pool, and a health check that sends a real request.
 //!
-//! A larger pool or one more retry often removes more failures from a run, but a reader should also
-//! learn the usual answer to the step that the explanation names. So these changes are always
+//! A larger pool or one more retry often removes more failures from a run, but the user should also
+//! learn the usual remedy for the error that the explanation names. So these changes are always
 //! tried, and are listed if reruns confirm them.
+//!
+//! A fix is built as the text of a setting, such as `api.db.pool_timeout = 50ms`. In a
+//! `ServiceGraph`, `parts` are the services, `needs` their dependencies, and `copies` their
+//! instances.
 
 use std::collections::BTreeSet;
 
@@ -23,16 +28,16 @@ const WAIT_PERCENTS: [u64; 2] = [25, 5];
 /// The interval to try for a health check that sends a request.
 const CHECK_INTERVAL: Span = Span::secs(1);
 
-/// Lists the standard fixes for what happened in `session`, whose scenario is `written`.
-pub(super) fn candidates(session: &Session, written: &Scenario) -> Vec<Change> {
-    let Some(graph) = written.service_graph() else { return Vec::new() };
+/// Lists the standard fixes for what happened in `session`, as changes to `scenario`.
+pub(super) fn candidates(session: &Session, scenario: &Scenario) -> Vec<Change> {
+    let Some(graph) = scenario.service_graph() else { return Vec::new() };
     let settings = [pool_timeouts(session, &graph), real_health_checks(session, &graph)].concat();
     let changes = settings.into_iter().map(Change::Setting);
-    changes.filter(|change| change.apply(written).is_some()).collect()
+    changes.filter(|change| change.apply(scenario).is_some()).collect()
 }
 
-/// Returns the ID of the step for which `change` is the standard fix, if there is one.
-pub(super) fn step_fixed_by(change: &Change) -> Option<&'static str> {
+/// Returns the ID of the error for which `change` is the standard fix, if there is one.
+pub(super) fn error_fixed_by(change: &Change) -> Option<&'static str> {
     match change.setting_name().rsplit('.').next()? {
         "pool_timeout" => Some(POOL_WAIT),
         "sends_request" if !change.to_string().ends_with("false") => Some(IN_ROTATION),
@@ -42,47 +47,70 @@ pub(super) fn step_fixed_by(change: &Change) -> Option<&'static str> {
 
 /// Returns whether `change` is the standard fix for one of the errors of `chain`.
 pub(super) fn applies(change: &Change, chain: &Chain) -> bool {
-    let Some(step) = step_fixed_by(change) else { return false };
+    let Some(fixed) = error_fixed_by(change) else { return false };
     chain.errors.iter().any(|error| {
         // Calls that time out in a pool have waited for it too.
-        error.property == step || step == POOL_WAIT && error.property == "pool timeouts"
+        error.property == fixed || (fixed == POOL_WAIT && error.property == "pool timeouts")
     })
+}
+
+/// A service's pool of connections to one of its dependencies. Pools sort by size.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Pool {
+    size: u64,
+    /// Index of the service in the graph.
+    service: usize,
+    /// Index of the dependency among those of the service.
+    dependency: usize,
 }
 
 /// Lists limits on the wait for a connection, for the pools of the services that were overloaded.
 fn pool_timeouts(session: &Session, graph: &ServiceGraph) -> Vec<String> {
-    let mut overloaded = BTreeSet::new();
-    for finding in session.signals().filter_map(Signal::raised) {
-        if let Subject::Node(node) = finding.subject
-            && finding.property == overloaded::KIND.property
-        {
-            overloaded.extend(graph.index_of(node));
-        }
-    }
     let mut pools = Vec::new();
-    for service in overloaded {
+    for service in overloaded_services(session, graph) {
         let caller = &graph.parts[service];
-        for index in 0..caller.needs.len() {
-            let need = caller.need(index);
-            if need.pool < caller.spec.workers || need.parallel || need.hold_connection {
-                pools.push((need.pool, service, index));
+        for dependency in 0..caller.needs.len() {
+            let call = caller.need(dependency);
+            // A pool with a connection for each worker cannot run out, unless a worker makes calls
+            // in parallel or holds on to its connection.
+            let can_run_out =
+                call.pool < caller.spec.workers || call.parallel || call.hold_connection;
+            if can_run_out {
+                pools.push(Pool { size: call.pool.into(), service, dependency });
             }
         }
     }
     // The smallest pools are the likeliest to have run out.
     pools.sort_unstable();
+
     let mut settings = Vec::new();
-    for (_, service, index) in pools.into_iter().take(POOLS_MAX) {
+    for Pool { service, dependency, .. } in pools.into_iter().take(POOLS_MAX) {
         let caller = &graph.parts[service];
-        let need = caller.need(index);
-        let callee = &graph.parts[caller.needs[index]].name;
-        let longest = patience(graph, service).min(need.pool_timeout.unwrap_or(need.timeout));
+        let call = caller.need(dependency);
+        let callee = &graph.parts[caller.needs[dependency]].name;
+        // The wait now ends when a caller gives up, or at the call's own timeout. Try fractions of
+        // that time.
+        let longest_wait =
+            shortest_caller_timeout(graph, service).min(call.pool_timeout.unwrap_or(call.timeout));
         for percent in WAIT_PERCENTS {
-            let limit = scaled(longest, percent);
+            let limit = scaled(longest_wait, percent);
             settings.push(format!("{}.{callee}.pool_timeout = {limit}", caller.name));
         }
     }
     settings
+}
+
+/// Returns the indexes in `graph` of the services that had an overloaded instance.
+fn overloaded_services(session: &Session, graph: &ServiceGraph) -> BTreeSet<usize> {
+    let mut services = BTreeSet::new();
+    for finding in session.signals().filter_map(Signal::raised) {
+        if let Subject::Node(node) = finding.subject
+            && finding.property == overloaded::KIND.property
+        {
+            services.extend(graph.index_of(node));
+        }
+    }
+    services
 }
 
 /// Lists real requests as health checks, for the services that have an instance which fails
@@ -98,20 +126,20 @@ fn real_health_checks(session: &Session, graph: &ServiceGraph) -> Vec<String> {
             faulty.extend(session.targets_of(fault.id).unwrap_or_default());
         }
     }
+
     let mut settings = Vec::new();
     for service in &graph.parts {
         let check = &service.spec.check;
-        let count = service.copies().filter(|instance| faulty.contains(instance)).count();
-        if count == 0
-            || count == service.copies().count()
-            || check.is_absent()
-            || check.sends_request()
-        {
+        let has_faulty_instance = service.copies().any(|instance| faulty.contains(&instance));
+        let has_healthy_instance = service.copies().any(|instance| !faulty.contains(&instance));
+        let has_shallow_check = !check.is_absent() && !check.sends_request();
+        if !(has_faulty_instance && has_healthy_instance && has_shallow_check) {
             continue;
         }
         let path = format!("{}.health_check", service.name);
         settings.push(format!("{path}.sends_request = true"));
-        // At the default interval, three failed checks take longer than many a fault lasts.
+        // Also try a shorter interval. At the default one, three failed checks take longer than
+        // many faults last.
         if check.every > CHECK_INTERVAL {
             settings
                 .push(format!("{path}.sends_request = true, {path}.interval = {CHECK_INTERVAL}"));
@@ -121,22 +149,22 @@ fn real_health_checks(session: &Session, graph: &ServiceGraph) -> Vec<String> {
 }
 
 /// Returns the shortest timeout or deadline of the calls that wait for a service, at any depth.
-fn patience(graph: &ServiceGraph, service: usize) -> Span {
+fn shortest_caller_timeout(graph: &ServiceGraph, service: usize) -> Span {
     let mut shortest = Span::LONGEST;
     let mut seen = BTreeSet::from([service]);
     let mut unvisited = vec![service];
     while let Some(callee) = unvisited.pop() {
         for (index, caller) in graph.parts.iter().enumerate() {
-            let Some(place) = caller.needs.iter().position(|need| *need == callee) else {
+            let Some(dependency) = caller.needs.iter().position(|needed| *needed == callee) else {
                 continue;
             };
-            // Nobody waits for what is beyond a queue, except the queue itself.
+            // Only the queue itself waits for its consumers. Its callers do not.
             if let Some(queue) = &caller.spec.message_queue {
                 shortest = shortest.min(queue.visibility_timeout);
                 continue;
             }
-            let need = caller.need(place);
-            shortest = shortest.min(need.timeout).min(need.deadline.unwrap_or(Span::LONGEST));
+            let call = caller.need(dependency);
+            shortest = shortest.min(call.timeout).min(call.deadline.unwrap_or(Span::LONGEST));
             if seen.insert(index) {
                 unvisited.push(index);
             }

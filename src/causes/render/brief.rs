@@ -1,41 +1,69 @@
 //! The short explanation: at most six sentences, without timestamps or request ids. Its only numbers
 //! are durations, rates and the number of harmed requests.
+//!
+//! It opens with the faults and closes with the failure. The errors in between get the sentences
+//! that are left.
+//!
+//! ```text
+//! Why did requests fail?
+//!   FAULT        n1, n2 and n3 crash (F1).
+//!   ERROR      ► No node can reach a quorum, because n1, n2 and n3 are down.
+//!                The cluster has no leader.
+//!   FAILURE      386 requests fail.
+//! ```
+//!
+//! The caller passes each *step* (a group of abnormal conditions of one kind) to
+//! `BriefWriter::add`, and then calls `finish`. With `candidates`, these choose the errors:
+//!
+//! 1. Drop each step that is an *aside* (nothing shows that it led to the failure), or that only
+//!    repeats another line.
+//! 2. Give sentences first to the *essential* steps, without which the path from the faults to the
+//!    failure would be broken, and then to the others. Within each group, `Importance` sets the
+//!    order, and *rank* breaks its ties.
+//! 3. Mark at most one line as *deciding* (`►`). Of the chosen steps that the failure went through
+//!    (those *on the path*), it is the first by importance and rank. If a protocol rule that is
+//!    off let the failure happen, a line about that rule is marked instead.
+//!
+//! A *gap* means that no known error leads from the faults to the failure. The *aftermath* is how
+//! the failure goes on after its faults end.
 
 use std::collections::BTreeSet;
 
+use super::candidates::{Candidate, Candidates, Selection};
 use super::conditions::{Narrator, is_reaction};
 use super::exhibit::Exhibit;
 use super::sharing::Sharing;
+use super::{missing_defence, outage};
 use crate::causes::conditions::ConditionDetector;
-use crate::causes::conditions::aftermath::Aftermath;
-use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::{ConditionKind, Importance};
-use crate::causes::conditions::condition_log::Fact;
-use crate::causes::conditions::exposure::Harmed;
-use crate::causes::conditions::request_fates::Fate;
+use crate::causes::conditions::aftermath::{Aftermath, FaultEnd};
+use crate::causes::conditions::condition_kind::{ConditionKind as K, Importance};
+use crate::causes::conditions::exposure::HarmedRequest;
+use crate::causes::conditions::request_fates::AttemptOutcome;
 use crate::causes::conditions::step::Step;
 use crate::causes::conditions::throughput::Throughput;
 use crate::causes::counterfactual::broken_rule;
 use crate::causes::{Chain, Reruns, explain_pending_request};
-use crate::english;
 use crate::lab::assessment::Assessment;
 use crate::lab::scenario::QuorumRule;
 use crate::lab::session::request_log::Status;
 use crate::lab::session::scenario_variant::as_written;
+use crate::lab::text::fault_sequence::{self, FaultSequence};
+use crate::lab::text::findings::{self, FailureText};
 use crate::lab::text::values::ValueNames;
 use crate::lab::text::{decisions, fault_descriptions, statements};
 use crate::lab::trace_queries::excerpt::is_message;
 use crate::lab::{Names, Session};
 use crate::mechanisms::rules;
-use crate::oracles::client_harm::Harm;
+use crate::oracles::client_harm::{Harm, Period};
 use crate::oracles::progress::metastable;
 use crate::oracles::{Finding, Severity, Signal, Subject, finding_facts};
-use crate::sim::collections::Sort;
-use crate::sim::{CorruptionSite, EventId, FaultId, Instant, Record, Span};
+use crate::sim::{EventId, FaultId, Instant, Record, Span};
 
 const SENTENCES_MAX: usize = 6;
-/// Errors that are not key steps are added until there are this many.
-const ERRORS_MIN: usize = 2;
+
+/// The ranks that come before and after those of all other errors of the same importance.
+const FIRST_RANK: usize = 0;
+const LAST_RANK: usize = usize::MAX;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {
@@ -49,90 +77,94 @@ pub(crate) struct Line {
     pub stage: Stage,
     pub text: String,
     pub at: Instant,
+    /// What to draw as the evidence for the text.
     pub exhibit: Exhibit,
+    /// Whether this is the step at which the system stopped tolerating the fault.
     pub is_deciding: bool,
-    /// Whether the line is among the errors, but tells of the protocol working as designed.
+    /// Whether the line is among the errors, but describes the protocol working as designed.
     pub is_reaction: bool,
+}
+
+impl Line {
+    pub(super) fn new(stage: Stage, text: String, at: Instant, exhibit: Exhibit) -> Line {
+        Line { stage, text, at, exhibit, is_deciding: false, is_reaction: false }
+    }
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Brief {
+    /// The question that the explanation answers.
     pub question: String,
     /// In causal order.
     pub lines: Vec<Line>,
     /// The records that prove a single violation. Empty for an outage.
     pub witnesses: Vec<EventId>,
     pub values: ValueNames,
+    /// A sentence on whether reruns confirmed the faults as causes.
     pub confirmation: String,
     pub reruns: Option<Reruns>,
 }
 
-struct Candidate {
-    line: Line,
-    importance: Importance,
-    fact: Fact,
-    rank: usize,
-    rule: Option<String>,
-    faults: BTreeSet<FaultId>,
-    is_on_path: bool,
-    is_essential: bool,
+/// How many requests an outage harmed, and how.
+#[derive(Clone, Copy)]
+pub(crate) struct OutageSize {
+    pub harm: Harm,
+    pub requests: u64,
 }
 
+/// The lines about a protocol rule that is off, and has let a violation happen.
+struct BrokenRule {
+    /// Says that the rule is off.
+    setting: Line,
+    /// The step that broke the rule, if the trace shows one.
+    breach: Option<Line>,
+}
+
+/// How strongly an error claims a sentence.
+struct Priority {
+    importance: Importance,
+    /// Orders errors of equal importance, lowest first.
+    rank: usize,
+}
+
+impl Priority {
+    /// Returns the step's own priority, adjusted for the short explanation. `reason` says why the
+    /// step is harmful.
+    fn of(step: &Step<'_>, reason: Option<&str>) -> Priority {
+        let kind = step.kind();
+        // A step that gives no cause comes last. The others leave `FIRST_RANK` free for a clock.
+        let rank =
+            if is_attempts_without_cause(kind) { LAST_RANK } else { FIRST_RANK + 1 + step.rank };
+        match kind {
+            // Without a reason, these only repeat the failure.
+            K::Attempts(_) | K::BadRead { .. } if reason.is_none() => {
+                Priority { importance: Importance::Supporting, rank }
+            }
+            // The reason says that the protocol relies on this clock.
+            K::ClockJump(_) | K::ClockDrift(_) if reason.is_some() && step.is_essential => {
+                Priority { importance: Importance::Deciding, rank: FIRST_RANK }
+            }
+            _ => Priority { importance: step.importance, rank },
+        }
+    }
+}
+
+/// Collects the steps of an explanation, and then writes a [`Brief`].
 pub(crate) struct BriefWriter<'a> {
     session: &'a Session,
     narrator: Narrator,
     values: ValueNames,
     throughput: Option<&'a Throughput>,
-    harmed: Vec<Harmed>,
-    errors: Vec<Candidate>,
-}
-
-impl Line {
-    fn new(stage: Stage, text: String, at: Instant, exhibit: Exhibit) -> Line {
-        Line { stage, text, at, exhibit, is_deciding: false, is_reaction: false }
-    }
-}
-
-fn aftermath_line(
-    session: &Session,
-    Aftermath { fault, ended, lasts, is_over }: Aftermath,
-    chain: &Chain,
-) -> Line {
-    let seconds = (lasts.0 + 500_000) / 1_000_000;
-    let mut findings = session.signals().filter_map(Signal::raised);
-    let is_metastable = chain.has_feedback()
-        && findings.any(|it| it.property == metastable::KIND.property && it.at > ended);
-    let text = match (is_over, is_metastable) {
-        (true, _) => format!("{fault} ends, but the failure outlasts it by about {seconds} s"),
-        (false, false) => {
-            format!("{fault} ends, but {seconds} s later the system has not recovered")
-        }
-        (false, true) => format!(
-            "{fault} ends, but {seconds} s later the system has not recovered (a metastable failure)"
-        ),
-    };
-    let exhibit = if chain.has_feedback() { Exhibit::Load } else { Exhibit::Lanes };
-    Line::new(Stage::Error, text, ended, exhibit)
-}
-
-/// Returns the record that shows a finding. When a deadline passes, the oracle notices at whatever
-/// happens next, which may belong to another request.
-fn proof(session: &Session, finding: &Finding) -> EventId {
-    let noticed_at = session.record(finding.event).and_then(finding_facts::request);
-    let noticed_at = noticed_at.filter(|_| !finding.evidence.contains(&finding.event));
-    match (finding.subject, noticed_at) {
-        (Subject::Call(client, serial), Some(other)) if other != (client, serial) => {
-            finding.evidence.iter().copied().max().unwrap_or(finding.event)
-        }
-        _ => finding.event,
-    }
+    /// The requests that the failure consists of. Empty unless it is an outage.
+    harmed: Vec<HarmedRequest>,
+    errors: Candidates,
 }
 
 impl<'a> BriefWriter<'a> {
     pub fn new(
         session: &'a Session,
         detector: Option<&'a ConditionDetector>,
-        harmed: Vec<Harmed>,
+        harmed: Vec<HarmedRequest>,
     ) -> Self {
         let is_custom = session.custom_protocol().is_some();
         let mut values = ValueNames::of_run(session);
@@ -140,424 +172,398 @@ impl<'a> BriefWriter<'a> {
             values = values.with_writes_of(&detector.values);
         }
         let narrator = Narrator::new(&as_written(session), is_custom, values.clone());
-        let throughput = detector.map(|it| &it.throughput);
-        BriefWriter { session, narrator, values, throughput, harmed, errors: Vec::new() }
+        let throughput = detector.map(|detector| &detector.throughput);
+        BriefWriter { session, narrator, values, throughput, harmed, errors: Candidates::default() }
     }
 
     /// Offers a step for the explanation. `error` is its form in the full report.
     pub fn add(&mut self, step: &Step<'_>, error: &Finding) {
-        use ConditionKind as K;
         if step.is_aside {
             return;
         }
-        let (main, mut importance, mut rank) = (step.main(), step.importance, 1 + step.rank);
-        let rule = self.narrator.protocol_rule(&main.fact);
-        let rule = rule.or_else(|| super::missing_defence::sentence(self.session, main));
-        // These only repeat the fault or the failure, unless a rule says why they matter.
-        match main.fact.kind {
-            K::FailedWriteRead => return,
-            // The bare name of a protocol's event, such as a state transfer, explains nothing.
-            K::OtherEvent(numbers)
-                if self.session.scenario().services().is_none()
-                    && fault_descriptions::remark("", main.fact.label, numbers).is_none() =>
-            {
-                return;
-            }
-            K::Attempts(_) | K::BadRead { .. } if rule.is_none() => {
-                importance = Importance::Supporting;
-            }
-            K::ClockJump(_) | K::ClockDrift(_) if rule.is_none() && !step.is_essential => return,
-            // The rule says that the protocol relies on this clock.
-            K::ClockJump(_) | K::ClockDrift(_) if rule.is_some() && step.is_essential => {
-                (importance, rank) = (Importance::Deciding, 0);
-            }
-
-            _ => {}
+        let condition = step.main();
+        // A further sentence on why the step is harmful, such as "Retries are off".
+        let reason = self
+            .narrator
+            .protocol_rule(&condition.fact)
+            .or_else(|| missing_defence::sentence(self.session, condition));
+        if self.adds_nothing(step, reason.as_deref()) {
+            return;
         }
-        let text = match main.finding() {
-            Some(finding) => {
-                let said = statements::of(self.session, finding, &self.values);
-                self.narrator.extend_to_all(step, said.statement)
-            }
-            None => self.narrator.sentence(step),
-        };
-        let is_bare = matches!(&main.fact.kind, K::Attempts(fates)
-            if !fates[0].0.has_reason() && !matches!(fates[0].0, Fate::Failed(_)));
-        let exhibit = Exhibit::of_retry(self.session, main)
-            .unwrap_or_else(|| Exhibit::of(step, &self.harmed, self.throughput));
-        // Without this rule, a reader would expect a retry to save the request.
-        let explains_no_retry = matches!(main.fact.kind, K::Attempts(_)) && rule.is_some();
-        let line = Line::new(Stage::Error, text, error.at, exhibit);
+
+        let Priority { importance, rank } = Priority::of(step, reason.as_deref());
+        // Failed attempts with a reason are essential. The user would otherwise expect a retry to
+        // save the request.
+        let explains_no_retry = matches!(step.kind(), K::Attempts(_)) && reason.is_some();
+        let line = self.error_line(step, error);
         self.errors.push(Candidate {
-            line: Line { is_reaction: is_reaction(error), ..line },
+            line,
+            fact: condition.fact.clone(),
             importance,
-            fact: main.fact.clone(),
-            rank: if is_bare { usize::MAX } else { rank },
-            rule,
+            rank,
+            rule: reason,
             faults: step.faults.clone(),
             is_on_path: step.is_on_path,
             is_essential: step.is_essential || explains_no_retry,
         });
     }
 
-    /// Adds a sentence on the requests that suffer only because of what they share, if there are any.
-    fn add_sharing(&mut self, faults: &[FaultId], harm: Option<Harm>) -> Option<()> {
-        let verb = match harm? {
-            Harm::Slow => "are slow",
-            Harm::Partial => "are incomplete",
-            _ => "fail",
-        };
-        let sharing = Sharing::of(self.session, &self.harmed, faults)?;
-        let mut steps: Vec<_> = self
-            .errors
-            .iter()
-            .filter(|it| it.is_on_path && it.importance <= Importance::Key)
-            .collect();
-        steps.order_by_key(|it| (it.importance, it.rank));
-        let (step, text) =
-            steps.into_iter().find_map(|it| Some((it, sharing.sentence(&it.fact, verb)?)))?;
-        self.errors.push(Candidate {
-            line: Line::new(Stage::Error, text, step.line.at, Exhibit::Lanes),
-            importance: Importance::Key,
-            fact: step.fact.clone(),
-            rank: step.rank,
-            rule: None,
-            faults: BTreeSet::new(),
-            is_on_path: false,
-            is_essential: true,
-        });
-        Some(())
-    }
-
-    /// Returns whether every harmed request is a write whose transaction was aborted.
-    fn are_aborted(&self) -> bool {
-        let rule = self.session.scenario().characteristics(false).quorum_rule;
-        let log = self.session.requests();
-        let rejected = log
-            .newest(self.session.next_record())
-            .filter(|it| it.status == Status::Rejected && it.is_write);
-        matches!(rule, QuorumRule::Unanimous) && !self.harmed.is_empty() && {
-            let periods: BTreeSet<_> = rejected.map(|it| (it.began(), it.at)).collect();
-            self.harmed.iter().all(|it| periods.contains(&it.period))
-        }
-    }
-
-    /// Lowers the importance of the steps that a comparison of load and capacity, or a stopped node, says better.
-    fn defer_to_capacity(&mut self, outlasts_fault: bool) {
-        use ConditionKind as K;
-        if !self
-            .errors
-            .iter()
-            .any(|it| it.is_on_path && matches!(it.fact.kind, K::OverCapacity { .. }))
-        {
-            return self.defer_to_stopped_node(outlasts_fault);
-        }
-        for error in &mut self.errors {
-            error.importance = error.importance.max(match error.fact.kind {
-                K::Queueing => Importance::Supporting,
-                // If no fault is a rise in the load, this says where the load comes from.
-                K::LoadRise { .. } if !error.faults.is_empty() => Importance::Supporting,
-                // Retries decide the outcome only if they keep the overload going.
-                K::Retries if !outlasts_fault => Importance::Key,
-                // Ejecting the instance sooner would only send its share to those that are too few.
-                K::InRotation(Impairment::Down, _) => Importance::Key,
-                _ => Importance::Deciding,
-            });
-        }
-    }
-
-    /// Lets the step that names an exhausted pool replace the one that does not. It is the deciding
-    /// one, unless the calls would fail even with a connection.
-    fn prefer_named_pool(&mut self) {
-        use ConditionKind as K;
-        let is_pool =
-            |error: &Candidate| error.is_essential && matches!(error.fact.kind, K::PoolWait { .. });
-        let pools = self.errors.iter().filter(|error| is_pool(error));
-        let services: Vec<_> =
-            pools.filter_map(|error| self.narrator.service(error.fact.node?)).collect();
-        self.errors.retain(|error| {
-            let service = error.fact.node.and_then(|node| self.narrator.service(node));
-            let is_told = service.is_some_and(|service| services.contains(&service));
-            let is_needed = services.is_empty() || error.is_essential && !is_told;
-            is_needed || !matches!(error.fact.kind, K::Reported("overloaded", _))
-        });
-        let is_callee_broken = self.errors.iter().any(|error| match error.fact.kind {
-            K::Timeouts { impairment, is_cut, .. } => {
-                is_cut || impairment.is_some_and(|how| how != Impairment::Slow)
+    /// Returns whether a step only repeats the fault or the failure. `reason` says why the step is
+    /// harmful.
+    fn adds_nothing(&self, step: &Step<'_>, reason: Option<&str>) -> bool {
+        let fact = &step.main().fact;
+        match fact.kind {
+            K::FailedWriteRead => true,
+            // The bare name of a protocol's event, such as a state transfer, explains nothing.
+            K::OtherEvent(numbers) => {
+                self.session.scenario().services().is_none()
+                    && fault_descriptions::remark("", fact.label, numbers).is_none()
             }
+            K::ClockJump(_) | K::ClockDrift(_) => reason.is_none() && !step.is_essential,
             _ => false,
-        });
-        for error in &mut self.errors {
-            if is_pool(error) && error.is_on_path && !is_callee_broken {
-                error.importance = Importance::Deciding;
+        }
+    }
+
+    fn error_line(&self, step: &Step<'_>, error: &Finding) -> Line {
+        let condition = step.main();
+        let text = match condition.finding() {
+            Some(finding) => {
+                let statement =
+                    findings::failure_text(self.session, finding, &self.values).statement;
+                self.narrator.extend_to_all(step, statement)
             }
-        }
-    }
-
-    /// Demotes the steps whose point another step makes better.
-    fn prefer_telling_steps(&mut self, outlasts_fault: bool) {
-        self.prefer_named_pool();
-        self.defer_flips();
-        self.defer_to_capacity(outlasts_fault);
-    }
-
-    /// A commit or an abort is an error only if it contradicts another.
-    fn excuse_outcomes(&mut self, finding: &Finding) {
-        for error in &mut self.errors {
-            let is_outcome = matches!(error.fact.kind, ConditionKind::TransactionOutcome { .. });
-            error.line.is_reaction |= is_outcome && !finding.is_safety();
-        }
-    }
-
-    /// A flip in memory or on disk only repeats its fault. It gives way to a step that shows the
-    /// damage, and is never the deciding one.
-    fn defer_flips(&mut self) {
-        use CorruptionSite::{Disk, Memory};
-        let is_flip =
-            |error: &Candidate| matches!(error.fact.kind, ConditionKind::BitFlip(Memory | Disk));
-        while let Some(place) =
-            self.errors.iter().position(|error| is_flip(error) && error.is_on_path)
-        {
-            self.errors[place].is_on_path = false;
-            let faults = self.errors[place].faults.clone();
-            let damage = self.errors.iter_mut().find(|error| {
-                matches!(error.fact.kind, ConditionKind::BadRead { .. })
-                    && !error.faults.is_disjoint(&faults)
-            });
-            if let Some(damage) = damage {
-                damage.is_essential = true;
-                self.errors.remove(place);
-            }
-        }
-    }
-
-    /// Calls to a node that has stopped fail at any load, so retries matter only once it is back.
-    fn defer_to_stopped_node(&mut self, outlasts_fault: bool) {
-        use ConditionKind as K;
-        let is_stopped = |it: &Candidate| {
-            it.is_on_path
-                && matches!(it.fact.kind, K::Timeouts { impairment: Some(how), .. } if how.is_stopped())
+            None => self.narrator.sentence(step),
         };
-
-        if !outlasts_fault && self.errors.iter().any(is_stopped) {
-            for error in &mut self.errors {
-                error.is_on_path &= !matches!(error.fact.kind, K::Retries | K::LoadRise { .. });
-            }
-        }
+        let exhibit = Exhibit::of_retry(self.session, condition)
+            .unwrap_or_else(|| Exhibit::of(step, &self.harmed, self.throughput));
+        Line { is_reaction: is_reaction(error), ..Line::new(Stage::Error, text, error.at, exhibit) }
     }
 
-    /// Chooses the errors that fit into `room` sentences. Returns the index of each, in order, and
-    /// whether its rule fits too.
-    fn choose_errors(&self, mut room: usize) -> Vec<(usize, bool)> {
-        let mut errors: Vec<_> = self.errors.iter().enumerate().collect();
-        // If a fault's own step can be the deciding one, the other faults' steps precede a second.
-        let has_deciding = self.errors.iter().any(|it| {
-            it.is_essential
-                && it.is_on_path
-                && it.importance == Importance::Deciding
-                && !it.faults.is_empty()
-        });
-        errors.order_by_key(|(_, it)| {
-            let can_wait = it.is_essential && has_deciding && it.faults.is_empty();
-            (!it.is_essential, can_wait, it.importance, it.rank)
-        });
-        let mut essential = errors.iter().filter(|it| it.1.is_essential).count();
-        let (mut chosen, mut kinds) = (Vec::new(), Vec::new());
-        for (place, error) in errors {
-            let id = error.fact.kind.id();
-            let is_new = !kinds.contains(&id) || id == "transaction outcome";
-            let is_wanted = error.importance <= Importance::Key || chosen.len() < ERRORS_MIN;
-            if room > 0 && (error.is_essential || is_wanted && is_new) {
-                kinds.push(id);
-                essential -= usize::from(error.is_essential);
-                let has_rule = error.rule.is_some() && room > 1 + essential;
-                room -= 1 + usize::from(has_rule);
-                chosen.push((place, has_rule));
-            }
-        }
-        chosen.sort_unstable();
-        chosen
-    }
-
-    /// Writes at most `room` sentences on the errors. If `may_mark`, marks the most relevant of those
-    /// on the path to the failure. Ends by naming those of `faults` that have no step.
-    fn error_lines(
-        &self,
-        (room, may_mark): (usize, bool),
-        faults: &[FaultId],
-        at: Instant,
-    ) -> Vec<Line> {
-        let missing = |chosen: &[(usize, bool)]| {
-            let has_step =
-                |it| chosen.iter().any(|(place, _)| self.errors[*place].faults.contains(it));
-            faults.iter().filter(|it| !has_step(*it)).copied().collect::<Vec<_>>()
-        };
-        let mut chosen = self.choose_errors(room);
-        if !missing(&chosen).is_empty() {
-            chosen = self.choose_errors(room.saturating_sub(1));
-        }
-        // Nothing measures what decided a violation, so it may be the step that is missing.
-        let may_mark = may_mark && (!self.harmed.is_empty() || missing(&chosen).is_empty());
-        let relevance = |place: &usize| (self.errors[*place].importance, self.errors[*place].rank);
-        let places = chosen.iter().map(|it| it.0);
-        let deciding =
-            places.filter(|it| may_mark && self.errors[*it].is_on_path).min_by_key(relevance);
-        let line = |&(place, has_rule): &(usize, bool)| {
-            let Candidate { line, rule, .. } = &self.errors[place];
-            let mut line = Line { is_deciding: deciding == Some(place), ..line.clone() };
-            line.text.extend(rule.iter().filter(|_| has_rule).map(|rule| format!(". {rule}")));
-            line
-        };
-        let gap = Some(missing(&chosen)).filter(|it| !it.is_empty() && room > 0).map(|faults| {
-            let verb = english::agree(faults.len(), "contributes", "contribute");
-            let text =
-                format!("these steps do not show how {} {verb}", english::list(&faults, "and"));
-            Line::new(Stage::Error, text, at, Exhibit::Lanes)
-        });
-        chosen.iter().map(line).chain(gap).collect()
-    }
-
-    /// Returns what follows the last of the blamed faults to end, if the outage goes on.
-    fn aftermath(
-        &self,
-        blamed: &[FaultId],
-        finding: &Finding,
-        reruns: Option<&Reruns>,
-    ) -> Option<Aftermath> {
-        let faults = self.session.faults();
-        let ends = faults
-            .iter()
-            .filter(|it| blamed.contains(&it.0.id))
-            .filter_map(|(it, _)| Some((it.id, fault_descriptions::period(self.session, it)?.1)));
-        let ends: Vec<_> = ends.collect();
-        // It is no surprise that a failure goes on while a fault that is enough for it does.
-        let is_sustained = |it: &Candidate| {
-            it.is_on_path
-                && !it.faults.is_empty()
-                && ends.iter().all(|end| !it.faults.contains(&end.0))
-        };
-        let last =
-            *ends.iter().max_by_key(|it| it.1).filter(|_| !self.errors.iter().any(is_sustained))?;
-        let onsets = faults.iter().filter_map(|it| self.session.fault_history(it.0.id).applied);
-        let next_fault = onsets.map(|it| it.1).filter(|at| *at > last.1).min();
-        if self.harmed.is_empty() && finding.grade == Severity::Stall {
-            let end = self.session.end_of(finding);
-            return Aftermath::of_stall(last, end, next_fault, self.session.clock());
-        }
-        let background = reruns
-            .filter(|it| it.harm.is_per_request() && blamed.len() == 1)
-            .and_then(|it| it.without.get(&last.0));
-        Aftermath::of(
-            last,
-            (&self.harmed, background.map_or(0, |it| *it as usize)),
-            next_fault,
-            self.session,
-        )
-    }
-
-    /// Returns the line for a rule that is off and has let the violation happen, and the line for
-    /// the step that broke it. The later of the two is the deciding one.
-    fn broken_rule(&self, finding: &Finding) -> [Option<Line>; 2] {
-        let session = self.session;
-        let Some(rule) = broken_rule::of(session, finding) else { return [None, None] };
-        let without = rules::describe(rule).map(|[_, it]| format!(", so {it}")).unwrap_or_default();
-        let step = broken_rule::breach(session, finding, rule);
-        let (at, exhibit) = step.map_or((finding.at, finding.event), |it| (it.at, it.id));
-        let line = |stage, text, is_deciding| Line {
-            is_deciding,
-            ..Line::new(stage, text, at, Exhibit::event(exhibit))
-        };
-        let terms = &session.scenario().protocol.entry().words;
-        let breach = step.and_then(Record::decision).map(|(who, it)| {
-            line(Stage::Error, decisions::sentence(who, it.kind, terms, &self.values), true)
-        });
-        [
-            Some(line(Stage::Fault, format!("the rule {rule} is off{without}"), breach.is_none())),
-            breach,
-        ]
-    }
-
-    /// Writes the explanation of `chain`. `size` is the number of harmed requests, in an outage.
+    /// Writes the explanation of `chain`.
     pub fn finish(
         mut self,
         chain: &Chain,
-        size: Option<(Harm, u64)>,
+        outage_size: Option<OutageSize>,
         reruns: Option<Reruns>,
     ) -> Brief {
-        let (session, finding) = (self.session, &chain.finding);
-        let is_outage = !self.harmed.is_empty();
-        let own = |event| if is_outage { Exhibit::Lanes } else { Exhibit::event(event) };
-        let is_of_aborts = self.are_aborted();
-        let said = match size.filter(|it| it.1 > 0) {
-            Some((harm, count)) => super::outage::said(session, harm, count, is_of_aborts),
-            None if explain_pending_request::is_of_one(chain) => statements::of_pending(finding),
-            None => statements::of(session, finding, &self.values),
+        let session = self.session;
+        let finding = &chain.finding;
+        let are_aborted = self.are_all_aborted();
+        let failure_text = match outage_size {
+            Some(size) if size.requests > 0 => outage::describe(session, size, are_aborted),
+            _ if explain_pending_request::is_of_one(chain) => statements::of_pending(finding),
+            _ => findings::failure_text(session, finding, &self.values),
         };
-        let ids: Vec<_> = chain.faults.iter().map(|it| it.fault).collect();
-        // An outage that ends with its fault can harm its last request a little earlier.
-        let is_stalled = finding.grade == Severity::Stall
-            && session.panel().stands(finding.property, finding.subject);
-        let end = if is_stalled { session.clock() } else { finding.at };
-        let end = self.harmed.last().map_or(end, |it| it.period.1 + Span::secs(1));
-        let fault = fault_descriptions::sequence(session, &ids, end).zip(chain.faults.first());
-        let mut lines = Vec::from_iter(fault.map(|((at, text), first)| {
-            let exhibit = match own(session.activation_of(first.fault).unwrap_or(first.via)) {
-                Exhibit::Event(id, _) if session.record(id).is_some_and(is_message) => {
-                    Exhibit::Sample(id)
-                }
-                exhibit => exhibit,
-            };
-            Line::new(Stage::Fault, text, at, exhibit)
-        }));
-        let line = |stage, text| Line::new(stage, text, finding.at, own(proof(session, finding)));
-        let [rule, breach] = self.broken_rule(finding);
-        lines.splice(0..0, rule.clone());
-        let is_failure = matches!(finding.grade, Severity::Failure | Severity::Stall)
-            && !Assessment::of(session).is_error(finding);
-        let has_gap = chain.has_gap(session);
-        let gap =
-            has_gap.then(|| "the analysis cannot tell how this leads to the failure".to_owned());
-        let mut last = Vec::from_iter(
-            gap.map(|text| Line { exhibit: Exhibit::Lanes, ..line(Stage::Error, text) }),
-        );
-        let aftermath = self.aftermath(&ids, finding, reruns.as_ref());
-        last.extend(aftermath.map(|it| aftermath_line(session, it, chain)));
-        last.push(line(if is_failure { Stage::Failure } else { Stage::Error }, said.statement));
-        last.extend(said.sequel.map(|(is_seen, text)| {
-            line(if is_seen { Stage::Failure } else { Stage::Error }, text)
-        }));
-        // The screen adds a line on the clients if nothing has failed.
-        let closing = last.len() + usize::from(last.iter().all(|it| it.stage != Stage::Failure));
-        let room =
-            SENTENCES_MAX.saturating_sub(lines.len() + closing + usize::from(breach.is_some()));
-        self.errors.retain(|it| breach.as_ref().is_none_or(|breach| breach.text != it.line.text));
-        let is_attempts = |kind: &ConditionKind| matches!(kind, ConditionKind::Attempts(_));
-        self.errors.retain(|it| !is_of_aborts || it.is_essential || !is_attempts(&it.fact.kind));
-        self.prefer_telling_steps(aftermath.is_some());
-        self.excuse_outcomes(finding);
+        let broken_rule = self.broken_rule(finding);
+        let aftermath = self.aftermath(chain, reruns.as_ref());
 
-        self.add_sharing(&ids, size.map(|it| it.0));
-        // The sentence of a scripted fault already says which message or node it acts on.
-        let needs_step = |id: &FaultId| !has_gap && !session.is_scripted(*id) && chain.is_harmful();
-        let needed: Vec<_> = ids.iter().copied().filter(needs_step).collect();
-        // If a rule is off, every other step is one that the protocol allows, and decides nothing.
-        let may_mark = !has_gap && rule.is_none();
-        let mut errors = self.error_lines((room, may_mark), &needed, finding.at);
-        if let Some(breach) = breach {
-            errors.insert(errors.partition_point(|it| it.at <= breach.at), breach);
+        self.remove_covered_errors(broken_rule.as_ref(), are_aborted);
+        self.adjust_errors(chain, outage_size, aftermath.is_some());
+
+        let mut lines = Vec::new();
+        if let Some(rule) = &broken_rule {
+            lines.push(rule.setting.clone());
         }
-        lines.extend(errors);
-        lines.extend(last);
+        lines.extend(self.fault_line(chain));
+        let closing = self.closing_lines(chain, aftermath, &failure_text);
+        let sentences_max = sentences_for_errors(&lines, &closing, broken_rule.as_ref());
+        lines.extend(self.error_lines(chain, sentences_max, broken_rule));
+        lines.extend(closing);
+
+        // Turn each clause into a sentence. One that begins with a node's name keeps its case.
         let names = Names::of(session.scenario());
-        lines.iter_mut().for_each(|line| line.text = names.sentence(&line.text));
-        let is_exact = |it: &&Reruns| it.without.values().all(|count| *count == 0);
+        for line in &mut lines {
+            line.text = names.sentence(&line.text);
+        }
+
+        // The failure's count of requests is the only one that the explanation gives. So cite the
+        // reruns only if all of their counts are zero, which is written as "no request".
+        let harmless_reruns =
+            reruns.as_ref().filter(|reruns| reruns.without.values().all(|count| *count == 0));
         Brief {
-            question: said.question,
+            question: failure_text.question,
             lines,
-            witnesses: if is_outage { Vec::new() } else { finding.evidence.clone() },
+            witnesses: if self.is_outage() { Vec::new() } else { finding.evidence.clone() },
             values: self.values,
-            confirmation: chain.confirmation_sentence(session, reruns.as_ref().filter(is_exact)),
+            confirmation: chain.confirmation_sentence(session, harmless_reruns),
             reruns,
         }
     }
+
+    fn is_outage(&self) -> bool {
+        !self.harmed.is_empty()
+    }
+
+    /// Returns whether every harmed request is a write whose transaction was aborted.
+    fn are_all_aborted(&self) -> bool {
+        let quorum_rule = self.session.scenario().built_in_characteristics().quorum_rule;
+        if !matches!(quorum_rule, QuorumRule::Unanimous) || !self.is_outage() {
+            return false;
+        }
+        let log = self.session.requests();
+        let aborted_periods: BTreeSet<_> = log
+            .newest(self.session.next_record())
+            .filter(|request| request.status == Status::Rejected && request.is_write)
+            .map(|request| Period { start: request.began(), end: request.at })
+            .collect();
+        self.harmed.iter().all(|request| aborted_periods.contains(&request.period))
+    }
+
+    /// Describes the rule that is off and has let the violation happen, if there is one. The later
+    /// of its lines is the deciding one.
+    fn broken_rule(&self, finding: &Finding) -> Option<BrokenRule> {
+        let rule = broken_rule::disabled_rule_behind(self.session, finding)?;
+        let breach_record = broken_rule::violating_record(self.session, finding, rule);
+        let at = breach_record.map_or(finding.at, |record| record.at);
+        let exhibit = Exhibit::event(breach_record.map_or(finding.event, |record| record.id));
+
+        let text = match rules::describe(rule) {
+            Some(description) => format!("the rule {rule} is off, so {}", description.without),
+            None => format!("the rule {rule} is off"),
+        };
+        let mut setting = Line::new(Stage::Fault, text, at, exhibit.clone());
+        let Some((node, decision)) = breach_record.and_then(Record::decision) else {
+            setting.is_deciding = true;
+            return Some(BrokenRule { setting, breach: None });
+        };
+
+        let terms = &self.session.scenario().protocol.entry().words;
+        let text = decisions::sentence(node, decision.kind, terms, &self.values);
+        let breach = Line { is_deciding: true, ..Line::new(Stage::Error, text, at, exhibit) };
+        Some(BrokenRule { setting, breach: Some(breach) })
+    }
+
+    /// Describes all of the blamed faults in one line.
+    fn fault_line(&self, chain: &Chain) -> Option<Line> {
+        let session = self.session;
+        let first = chain.faults.first()?;
+        let failure_end = self.failure_end(&chain.finding);
+        let FaultSequence { start: at, text } =
+            fault_sequence::sequence(session, &blamed_faults(chain), failure_end)?;
+
+        let activation = session.activation_of(first.fault).unwrap_or(first.via);
+        let exhibit = if self.is_outage() {
+            Exhibit::FailureChart
+        } else if session.record(activation).is_some_and(is_message) {
+            Exhibit::Sample(activation)
+        } else {
+            Exhibit::event(activation)
+        };
+        Some(Line::new(Stage::Fault, text, at, exhibit))
+    }
+
+    /// Returns when the failure ended. A fault's duration is stated only if it ended before then.
+    fn failure_end(&self, finding: &Finding) -> Instant {
+        // Add a second, because an outage that ends with its fault can harm its last request a
+        // little before the fault ends.
+        if let Some(HarmedRequest { period: Period { end: ended, .. }, .. }) = self.harmed.last() {
+            return *ended + Span::secs(1);
+        }
+        let is_still_stalled = finding.grade == Severity::Stall
+            && self.session.panel().stands(finding.property, finding.subject);
+        if is_still_stalled { self.session.clock() } else { finding.at }
+    }
+
+    /// Returns how the failure goes on after the last of the blamed faults has ended, if it does.
+    fn aftermath(&self, chain: &Chain, reruns: Option<&Reruns>) -> Option<Aftermath> {
+        let session = self.session;
+        let faults = session.faults();
+        let mut ends = Vec::new();
+        for (fault, _) in faults.iter().filter(|(fault, _)| chain.blames(fault.id)) {
+            if let Some(period) = fault_sequence::period(session, fault) {
+                ends.push(FaultEnd { fault: fault.id, at: period.end });
+            }
+        }
+        // Report no aftermath if a fault that has not ended explains why the failure goes on.
+        let ended: Vec<FaultId> = ends.iter().map(|end| end.fault).collect();
+        if self.errors.has_error_of_other_faults(&ended) {
+            return None;
+        }
+
+        let last_end = ends.into_iter().max_by_key(|end| end.at)?;
+        let next_fault_at = faults
+            .iter()
+            .filter_map(|(fault, _)| session.fault_history(fault.id).applied)
+            .map(|applied| applied.at)
+            .filter(|applied_at| *applied_at > last_end.at)
+            .min();
+        if !self.is_outage() && chain.finding.grade == Severity::Stall {
+            let stall_end = session.end_of(&chain.finding);
+            let now = session.clock();
+            return Aftermath::of_stall(last_end, stall_end, next_fault_at, now);
+        }
+
+        // The number of requests that are harmed even without the fault, if it is the only cause.
+        let harmed_without_fault = match reruns {
+            Some(reruns) if reruns.harm.is_per_request() && chain.faults.len() == 1 => {
+                reruns.without.get(&last_end.fault).map_or(0, |count| *count as usize)
+            }
+            _ => 0,
+        };
+        Aftermath::of(last_end, &self.harmed, harmed_without_fault, next_fault_at, session)
+    }
+
+    /// Writes the lines after the errors: any gap in the explanation, the aftermath and the failure.
+    fn closing_lines(
+        &self,
+        chain: &Chain,
+        aftermath: Option<Aftermath>,
+        failure_text: &FailureText,
+    ) -> Vec<Line> {
+        let session = self.session;
+        let finding = &chain.finding;
+        let mut lines = Vec::new();
+        if chain.has_gap(session) {
+            let text = "the analysis cannot tell how this leads to the failure".to_owned();
+            lines.push(Line::new(Stage::Error, text, finding.at, Exhibit::FailureChart));
+        }
+        if let Some(aftermath) = aftermath {
+            lines.push(aftermath_line(session, aftermath, chain));
+        }
+
+        let exhibit = if self.is_outage() {
+            Exhibit::FailureChart
+        } else {
+            Exhibit::event(proving_record(session, finding))
+        };
+        let is_failure = matches!(finding.grade, Severity::Failure | Severity::Stall)
+            && !Assessment::of(session).is_error(finding);
+        let stage = if is_failure { Stage::Failure } else { Stage::Error };
+        lines.push(Line::new(stage, failure_text.statement.clone(), finding.at, exhibit.clone()));
+
+        if let Some(sequel) = &failure_text.sequel {
+            let stage = if sequel.is_seen_by_clients { Stage::Failure } else { Stage::Error };
+            lines.push(Line::new(stage, sequel.text.clone(), finding.at, exhibit));
+        }
+        lines
+    }
+
+    /// Removes the errors that the line on a rule's breach, or on aborted requests, already covers.
+    fn remove_covered_errors(&mut self, broken_rule: Option<&BrokenRule>, are_all_aborted: bool) {
+        if let Some(BrokenRule { breach: Some(breach), .. }) = broken_rule {
+            self.errors.remove_copies_of(breach);
+        }
+        if are_all_aborted {
+            self.errors.remove_attempts();
+        }
+    }
+
+    /// Ranks the errors against each other, now that all of them are known.
+    fn adjust_errors(
+        &mut self,
+        chain: &Chain,
+        outage_size: Option<OutageSize>,
+        outlasts_fault: bool,
+    ) {
+        self.errors.demote_redundant(&self.narrator, outlasts_fault);
+        // A commit or an abort is an error only if it contradicts another.
+        if !chain.finding.is_safety() {
+            self.errors.mark_outcomes_as_reactions();
+        }
+        if let Some(size) = outage_size
+            && let Some(sharing) = Sharing::of(self.session, &self.harmed, &blamed_faults(chain))
+        {
+            self.errors.add_sharing(&sharing, size.harm);
+        }
+    }
+
+    /// Writes at most `sentences_max` sentences on the errors, and adds the step that broke a rule.
+    fn error_lines(
+        &self,
+        chain: &Chain,
+        sentences_max: usize,
+        broken_rule: Option<BrokenRule>,
+    ) -> Vec<Line> {
+        let selection = self.errors.select(sentences_max, &self.faults_to_explain(chain));
+
+        // If a rule is off, every other step is one that the protocol allows, and decides nothing.
+        let marks_deciding = broken_rule.is_none() && !self.may_lack_deciding(chain, &selection);
+        let mut lines = selection.lines(marks_deciding);
+        if sentences_max > 0 {
+            lines.extend(selection.unexplained_line(chain.finding.at));
+        }
+
+        if let Some(breach) = broken_rule.and_then(|rule| rule.breach) {
+            lines.insert(lines.partition_point(|line| line.at <= breach.at), breach);
+        }
+        lines
+    }
+
+    /// Returns the faults whose effects the errors must show, or else name as unexplained.
+    fn faults_to_explain(&self, chain: &Chain) -> Vec<FaultId> {
+        // A gap has its own closing line, which says that the explanation is incomplete.
+        if chain.has_gap(self.session) || chain.harm_done().is_none() {
+            return Vec::new();
+        }
+        let mut faults = blamed_faults(chain);
+        // The sentence of a scripted fault already says which message or node it acts on.
+        faults.retain(|fault| !self.session.is_scripted(*fault));
+        faults
+    }
+
+    /// Returns whether the deciding step may be missing from `selection`. That is so if the chain
+    /// has a gap, or if a single violation has a fault that no line explains.
+    fn may_lack_deciding(&self, chain: &Chain, selection: &Selection<'_>) -> bool {
+        let is_unexplained_violation = !self.is_outage() && !selection.unexplained.is_empty();
+        chain.has_gap(self.session) || is_unexplained_violation
+    }
+}
+
+/// Returns how many sentences are left for the errors, once every other line has one.
+fn sentences_for_errors(
+    opening: &[Line],
+    closing: &[Line],
+    broken_rule: Option<&BrokenRule>,
+) -> usize {
+    let mut reserved = opening.len() + closing.len();
+    if closing.iter().all(|line| line.stage != Stage::Failure) {
+        // The screen adds a line on the clients if nothing has failed.
+        reserved += 1;
+    }
+    if broken_rule.is_some_and(|rule| rule.breach.is_some()) {
+        reserved += 1;
+    }
+    SENTENCES_MAX.saturating_sub(reserved)
+}
+
+fn blamed_faults(chain: &Chain) -> Vec<FaultId> {
+    chain.faults.iter().map(|cause| cause.fault).collect()
+}
+
+/// Returns whether a condition says what became of the clients' attempts, but not why.
+fn is_attempts_without_cause(kind: &K) -> bool {
+    let K::Attempts(outcomes) = kind else { return false };
+    let (first, _) = &outcomes[0];
+    !first.has_reason() && !matches!(first, AttemptOutcome::Failed(_))
+}
+
+fn aftermath_line(session: &Session, aftermath: Aftermath, chain: &Chain) -> Line {
+    let Aftermath { fault, ended, lasts: Span(micros), is_over } = aftermath;
+    // Round to whole seconds.
+    let seconds = (micros + 500_000) / 1_000_000;
+    let mut findings = session.signals().filter_map(Signal::raised);
+    let is_metastable = chain.has_feedback()
+        && findings
+            .any(|finding| finding.property == metastable::KIND.property && finding.at > ended);
+
+    let text = if is_over {
+        format!("{fault} ends, but the failure outlasts it by about {seconds} s")
+    } else {
+        let term = if is_metastable { " (a metastable failure)" } else { "" };
+        format!("{fault} ends, but {seconds} s later the system has not recovered{term}")
+    };
+    let exhibit = if chain.has_feedback() { Exhibit::Load } else { Exhibit::FailureChart };
+    Line::new(Stage::Error, text, ended, exhibit)
+}
+
+/// Returns the record that shows a finding. When a deadline passes, the oracle notices at whatever
+/// happens next, which may belong to another request.
+fn proving_record(session: &Session, finding: &Finding) -> EventId {
+    let Subject::Call(client, serial) = finding.subject else { return finding.event };
+    let request_of_record = session.record(finding.event).and_then(finding_facts::request);
+    let is_of_other_request = request_of_record.is_some_and(|request| request != (client, serial));
+    if is_of_other_request && !finding.evidence.contains(&finding.event) {
+        return finding.evidence.iter().copied().max().unwrap_or(finding.event);
+    }
+    finding.event
 }

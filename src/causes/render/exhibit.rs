@@ -1,9 +1,14 @@
-//! Chooses the evidence for a sentence of the short explanation.
+//! Chooses the evidence that the UI draws beside a sentence of the short explanation: a chart, or a
+//! sequence diagram of the messages around some trace records.
+//!
+//! A sentence describes a `Step`: a group of abnormal *conditions* of one kind (`K`). A condition
+//! is either a lasting state, such as a lost quorum, or a series of events. In general, load gets a
+//! chart, a state gets a request that it held up, and an event gets the messages around it.
 
 use crate::causes::conditions::cluster_state::Impairment;
-use crate::causes::conditions::condition_kind::{Bottleneck, ConditionKind};
-use crate::causes::conditions::condition_log::Condition;
-use crate::causes::conditions::exposure::Harmed;
+use crate::causes::conditions::condition_kind::{Bottleneck, ConditionKind as K};
+use crate::causes::conditions::condition_log::{Condition, Fact};
+use crate::causes::conditions::exposure::HarmedRequest;
 use crate::causes::conditions::fault_links::troubled_nodes;
 use crate::causes::conditions::step::Step;
 use crate::causes::conditions::throughput::{Rates, Throughput, most_overloaded};
@@ -19,20 +24,22 @@ const NODES_MAX: usize = 5;
 /// What to draw as the evidence for a sentence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Exhibit {
-    Lanes,
+    /// The chart of faults, errors and failures over time, with one lane (row) for each.
+    FailureChart,
     /// The clients' requests, retries and successes over time.
     Load,
     /// What one node was sent and what it handled, in each second of the run.
     Throughput(Address, Vec<Rates>),
     /// The messages around a record, and the records of the same event at other nodes.
     Event(EventId, Vec<EventId>),
-    /// Like `Event`, but it may be about another request than a violation is, so it is drawn alone.
+    /// Like `Event`, but only an example. It may concern another request than the violation does,
+    /// so it is drawn without the violation's records.
     Sample(EventId),
     /// The messages around a record, with their timestamps.
     Timestamps(EventId),
     /// The first of some requests that has a message lost or delayed at one of the nodes.
-    Trouble {
-        /// Each with its start.
+    AffectedRequest {
+        /// The requests to search, each with its start time.
         requests: Vec<(Request, Instant)>,
         nodes: Vec<Address>,
         /// Whether the sentence is about slowness, of which a lost message is no example.
@@ -47,111 +54,43 @@ pub(crate) enum Exhibit {
     Onset(EventId, Vec<Address>),
 }
 
-fn is_about_slowness(kind: &ConditionKind) -> bool {
-    let is_slow =
-        |it| matches!(it, Impairment::Slow | Impairment::SlowDisk | Impairment::SlowLinks);
-    match kind {
-        ConditionKind::ImpairedQuorum { impaired, .. } => impaired.iter().all(|it| is_slow(it.0)),
-        ConditionKind::WeakLink { is_lossy, .. } => !is_lossy,
-        ConditionKind::RoleImpaired { impairment, .. }
-        | ConditionKind::InRotation(impairment, _) => is_slow(*impairment),
-        _ => false,
-    }
-}
-
 impl Exhibit {
-    /// Chooses the evidence for a lasting state in which `nodes` are in trouble.
-    fn of_state(state: &Condition, nodes: Vec<Address>, harmed: &[Harmed]) -> Exhibit {
-        use ConditionKind as K;
-        let (kind, since) = (&state.fact.kind, state.first().event);
-        if harmed.is_empty() {
-            let is_cut_off =
-                matches!(kind, K::Minority { .. } | K::QuorumLost { .. }) && !nodes.is_empty();
-            return if is_cut_off {
-                Exhibit::Losses(since, nodes)
-            } else {
-                Exhibit::Onset(since, nodes)
-            };
-        }
-        let during = harmed.iter().filter(|it| it.period.0 >= state.began());
-        let examples = during.chain(harmed.last()).take(EXAMPLES_MAX);
-        let requests = examples.map(|it| (it.request, it.period.0)).collect();
-        let is_joint = matches!(kind, K::QuorumLost { .. }) && nodes.len() > 1;
-        let together_since = is_joint.then_some(since);
-        Exhibit::Trouble { requests, nodes, is_delay: is_about_slowness(kind), together_since }
-    }
-
-    /// Points at the retry of a write that is committed twice, and adds its first arrival and the commit.
-    pub(super) fn of_retry(session: &Session, step: &Condition) -> Option<Exhibit> {
-        let ConditionKind::AppliedTwice { write: (client, serial), is_restamped: false } =
-            step.fact.kind
-        else {
-            return None;
-        };
-        let commit = step.first().event;
-        let (mut arrivals, mut answered) = (Vec::new(), Vec::new());
-        for record in (0..commit.0).rev().map_while(|id| session.record(EventId(id))) {
-            match record.what {
-                EventKind::Client(ClientReport::Called { call, .. })
-                    if (call.client, call.serial) == (client, serial) =>
-                {
-                    break;
-                }
-                // An attempt that is answered on arrival was only redirected.
-                EventKind::Sent { to, .. } if to == client => {
-                    answered.extend(record.because.first().map(|it| it.id()));
-                }
-                EventKind::Delivered { from, detail }
-                    if from == client
-                        && detail.values[0] == u64::from(serial)
-                        && !answered.contains(&record.id) =>
-                {
-                    arrivals.push(record.id);
-                }
-                _ => {}
-            }
-        }
-        let [.., second, first] = arrivals[..] else { return None };
-        Some(Exhibit::Event(second, vec![first, commit]))
-    }
-
     pub(super) const fn event(id: EventId) -> Exhibit {
         Exhibit::Event(id, Vec::new())
     }
 
-    pub(super) fn of(step: &Step<'_>, harmed: &[Harmed], meters: Option<&Throughput>) -> Exhibit {
-        use ConditionKind as K;
-        let (main, first) = (step.main(), step.first());
-        let throughput = |bottleneck| {
-            let node = if step.is_capacity() {
-                most_overloaded(&step.overloads())
-            } else {
-                main.fact.node
-            }?;
-            Some(Exhibit::Throughput(node, meters?.rates(node, bottleneck)?.to_vec()))
-        };
-        let nodes = match &main.fact.kind {
-            // The nodes that are unavailable meanwhile are not what these sentences are about.
-            K::ImpairedQuorum { impaired, .. } => impaired.iter().map(|it| it.1).collect(),
-            K::WeakLink { to, .. } => to.clone(),
-            _ => troubled_nodes(&main.fact).into_iter().map(|it| it.1).collect::<Vec<_>>(),
-        };
-        let is_lasting = main.state().is_some()
-            || matches!(main.fact.kind, K::WorkersBlocked { .. } | K::StillWaiting { .. });
-        match &main.fact.kind {
-            K::LoadRise { .. } | K::Retries if !main.fact.node.is_some_and(Address::is_node) => {
+    /// Chooses the evidence for `step`. `harmed` holds the requests that the failure consists of.
+    pub(super) fn of(
+        step: &Step<'_>,
+        harmed: &[HarmedRequest],
+        throughput: Option<&Throughput>,
+    ) -> Exhibit {
+        let condition = step.main();
+        let fact = &condition.fact;
+        let first_record = step.first().first().event;
+        let is_lasting = condition.state().is_some()
+            || matches!(fact.kind, K::WorkersBlocked { .. } | K::StillWaiting { .. });
+
+        match &fact.kind {
+            // The load comes from the clients, not from a node.
+            K::LoadRise { .. } | K::Retries if !fact.node.is_some_and(Address::is_node) => {
                 Exhibit::Load
             }
-            K::OverCapacity { bottleneck, .. } => throughput(*bottleneck).unwrap_or(Exhibit::Lanes),
+            K::OverCapacity { bottleneck, .. } => {
+                let node = most_overloaded(&step.overloads());
+                Exhibit::of_throughput(throughput, node, *bottleneck)
+                    .unwrap_or(Exhibit::FailureChart)
+            }
             K::QueueFull
             | K::Queueing
             | K::LoadRise { .. }
             | K::WastedWork
             | K::AttractsTraffic
             | K::Reported("overloaded", _) => {
-                throughput(Bottleneck::Requests).unwrap_or(Exhibit::Lanes)
+                Exhibit::of_throughput(throughput, fact.node, Bottleneck::Requests)
+                    .unwrap_or(Exhibit::FailureChart)
             }
-            // No message shows these.
+            // No message shows these conditions, so fall back to the chart.
             K::Retries
             | K::SlowResponses { .. }
             | K::InstanceChange(_)
@@ -159,31 +98,148 @@ impl Exhibit {
             | K::ClockJump(_)
             | K::ClockDrift(_)
             | K::HeartbeatNotDue
-            | K::Reported("locked out" | "impaired" | "no leader", _) => Exhibit::Lanes,
+            | K::Reported("locked out" | "impaired" | "no leader", _) => Exhibit::FailureChart,
             K::TimestampsReversed { .. } | K::AppliedTwice { is_restamped: true, .. } => {
-                Exhibit::Timestamps(first.first().event)
+                Exhibit::Timestamps(first_record)
             }
-            K::Reported(..) if nodes.is_empty() => Exhibit::event(main.first().event),
-            K::Reported(..) => Exhibit::Onset(
-                main.first().event,
-                nodes.into_iter().chain(main.fact.peer).collect(),
-            ),
-            _ if is_lasting => Exhibit::of_state(main, nodes, harmed),
+            K::Reported(..) => Exhibit::of_oracle_error(condition),
+            _ if is_lasting => Exhibit::of_state(condition, harmed),
+            // Prefer the occurrence that led to the violation (`link`) to an arbitrary one.
             kind if kind.concerns_one_request() => {
-                step.link.map_or(Exhibit::Sample(first.first().event), Exhibit::event)
+                step.link.map_or(Exhibit::Sample(first_record), Exhibit::event)
             }
-            K::RequestMessageLost { .. } => {
-                let copies = step.conditions.iter().take(NODES_MAX).map(|it| it.first().event);
-                Exhibit::Event(first.first().event, copies.collect())
-            }
-            _ => {
-                let is_local = main.fact.peer.is_none() && main.fact.kind.is_direct_effect();
-                let others = step.conditions.iter().filter(|_| is_local).take(NODES_MAX);
-                Exhibit::Event(
-                    step.link.unwrap_or(first.first().event),
-                    others.map(|it| it.first().event).collect(),
-                )
+            K::RequestMessageLost { .. } => Exhibit::Event(first_record, first_records(step)),
+            kind => {
+                // If a fault hit each node directly, show the same event at the other nodes too.
+                let is_local = fact.peer.is_none() && kind.is_direct_effect();
+                let at_other_nodes = if is_local { first_records(step) } else { Vec::new() };
+                Exhibit::Event(step.link.unwrap_or(first_record), at_other_nodes)
             }
         }
     }
+
+    fn of_throughput(
+        throughput: Option<&Throughput>,
+        node: Option<Address>,
+        bottleneck: Bottleneck,
+    ) -> Option<Exhibit> {
+        let node = node?;
+        Some(Exhibit::Throughput(node, throughput?.rates(node, bottleneck)?.to_vec()))
+    }
+
+    fn of_oracle_error(error: &Condition) -> Exhibit {
+        let mut nodes = affected_nodes(&error.fact);
+        if nodes.is_empty() {
+            return Exhibit::event(error.first().event);
+        }
+        nodes.extend(error.fact.peer);
+        Exhibit::Onset(error.first().event, nodes)
+    }
+
+    /// Chooses the evidence for a lasting state, such as a lost quorum.
+    fn of_state(state: &Condition, harmed: &[HarmedRequest]) -> Exhibit {
+        let kind = &state.fact.kind;
+        let since = state.first().event;
+        let nodes = affected_nodes(&state.fact);
+        // With no harmed request to use as an example, show how the state began.
+        let Some(last_harmed) = harmed.last() else {
+            let is_partition = matches!(kind, K::Minority { .. } | K::QuorumLost { .. });
+            return if is_partition && !nodes.is_empty() {
+                Exhibit::Losses(since, nodes)
+            } else {
+                Exhibit::Onset(since, nodes)
+            };
+        };
+
+        // Offer the requests that began during the state, and the last harmed one as a fallback.
+        let requests = harmed
+            .iter()
+            .filter(|harmed| harmed.period.start >= state.began())
+            .chain([last_harmed])
+            .take(EXAMPLES_MAX)
+            .map(|harmed| (harmed.request, harmed.period.start))
+            .collect();
+        let needs_all_nodes = matches!(kind, K::QuorumLost { .. }) && nodes.len() > 1;
+        let together_since = needs_all_nodes.then_some(since);
+        Exhibit::AffectedRequest {
+            requests,
+            nodes,
+            is_delay: is_about_slowness(kind),
+            together_since,
+        }
+    }
+
+    /// Points at the retry of a write that is committed twice, and adds its first arrival and the
+    /// commit. Returns `None` for any other condition.
+    pub(super) fn of_retry(session: &Session, condition: &Condition) -> Option<Exhibit> {
+        let K::AppliedTwice { write, is_restamped: false } = condition.fact.kind else {
+            return None;
+        };
+        let commit = condition.first().event;
+        let [.., retry, first_arrival] = arrivals_before(session, write, commit)[..] else {
+            return None;
+        };
+        Some(Exhibit::Event(retry, vec![first_arrival, commit]))
+    }
+}
+
+/// Lists the deliveries of a request's attempts before the record `end`, newest first. Skips an
+/// attempt that is answered on arrival, because that one was only redirected.
+fn arrivals_before(session: &Session, (client, serial): Request, end: EventId) -> Vec<EventId> {
+    let mut arrivals = Vec::new();
+    let mut answered = Vec::new();
+    for record in (0..end.0).rev().map_while(|id| session.record(EventId(id))) {
+        match record.what {
+            EventKind::Client(ClientReport::Called { call, .. })
+                if call.client == client && call.serial == serial =>
+            {
+                break;
+            }
+            // The search goes backwards, so it sees a response before the delivery that caused it.
+            EventKind::Sent { to, .. } if to == client => {
+                answered.extend(record.because.first().map(|cause| cause.id()));
+            }
+            EventKind::Delivered { from, detail }
+                if from == client
+                    && detail.values[0] == u64::from(serial)
+                    && !answered.contains(&record.id) =>
+            {
+                arrivals.push(record.id);
+            }
+            _ => {}
+        }
+    }
+    arrivals
+}
+
+/// Lists the nodes that the sentence about `fact` presents as being in trouble.
+fn affected_nodes(fact: &Fact) -> Vec<Address> {
+    match &fact.kind {
+        // The nodes that are unavailable meanwhile are not what these sentences are about.
+        K::ImpairedQuorum { impaired, .. } => impaired.iter().map(|(_, node)| *node).collect(),
+        K::WeakLink { to, .. } => to.clone(),
+        _ => troubled_nodes(fact).into_iter().map(|(_, node)| node).collect(),
+    }
+}
+
+/// Lists the first record of each of the step's conditions, up to `NODES_MAX`.
+fn first_records(step: &Step<'_>) -> Vec<EventId> {
+    step.conditions.iter().take(NODES_MAX).map(|condition| condition.first().event).collect()
+}
+
+fn is_about_slowness(kind: &K) -> bool {
+    match kind {
+        K::ImpairedQuorum { impaired, .. } => {
+            impaired.iter().all(|(impairment, _)| is_slowness(*impairment))
+        }
+        K::WeakLink { is_lossy, .. } => !is_lossy,
+        K::RoleImpaired { impairment, .. } | K::InRotation(impairment, _) => {
+            is_slowness(*impairment)
+        }
+        _ => false,
+    }
+}
+
+const fn is_slowness(impairment: Impairment) -> bool {
+    matches!(impairment, Impairment::Slow | Impairment::SlowDisk | Impairment::SlowLinks)
 }

@@ -1,42 +1,57 @@
 //! Names the mechanism that is off or cannot act, after a step that would be harmless with it.
+//!
+//! The sentence follows an error in the short explanation. After "the crash makes n1 lose writes",
+//! for example, it adds that nodes do not wait for fsync.
 
 use crate::causes::conditions::condition_kind::ConditionKind as K;
 use crate::causes::conditions::condition_log::Condition;
-use crate::causes::conditions::request_fates::Fate;
+use crate::causes::conditions::request_fates::AttemptOutcome;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::text::service_explanations::NO_TIME_TO_RETRY;
 use crate::lab::{Scenario, Session};
 use crate::mechanisms::retry::RetrySpec;
-use crate::sim::{Awaited, DecisionKind};
+use crate::sim::{Awaited, DecisionKind, Instant};
 use crate::workloads::WorkloadSpec;
 
-pub(super) fn sentence(session: &Session, step: &Condition) -> Option<String> {
-    let candidates: &[_] = match &step.fact.kind {
-        K::DiskLoss => &[(
-            "sync_first",
-            "Acknowledged writes can be among them, because nodes do not wait for fsync",
-        )],
-        K::Decided { kind: DecisionKind::TimesOut(Awaited::Ack, _), .. } => {
-            &[("suspicion", "Without suspicion, one failed probe declares a member dead")]
+/// Returns a sentence on the mechanism whose absence makes `condition` harmful, if there is one.
+pub(super) fn sentence(session: &Session, condition: &Condition) -> Option<String> {
+    let is_off = |switch| is_off_since(session, switch, condition.began());
+    let text = match &condition.fact.kind {
+        K::DiskLoss if is_off("sync_first") => {
+            "Acknowledged writes can be among them, because nodes do not wait for fsync"
         }
-        K::Attempts(fates) if matches!(fates[0].0, Fate::TimedOut(_)) => &[
-            ("retry", "Retries are off, so one failed attempt fails the request"),
-            ("timeout", "An attempt has no timeout of its own, so it uses up the deadline"),
-        ],
+        // A failure detector's probe got no acknowledgement in time.
+        K::Decided { kind: DecisionKind::TimesOut(Awaited::Ack, _), .. } if is_off("suspicion") => {
+            "Without suspicion, one failed probe declares a member dead"
+        }
+        // Clients' attempts timed out. Say why no retry saved their requests.
+        K::Attempts(outcomes) if matches!(outcomes[0], (AttemptOutcome::TimedOut(_), _)) => {
+            if is_off("retry") {
+                "Retries are off, so one failed attempt fails the request"
+            } else if is_off("timeout") {
+                "An attempt has no timeout of its own, so it uses up the deadline"
+            } else if has_no_time_to_retry(session.scenario()) {
+                NO_TIME_TO_RETRY
+            } else {
+                return None;
+            }
+        }
         _ => return None,
     };
-    let (states, planned) = (session.scene().switches, as_written(session).switches);
-    let was_off = |switch| {
-        states.contains(&(switch, false))
-            && planned.iter().all(|it| it.switch != switch || it.at.0 <= step.began().0)
-    };
-    if let Some((_, text)) = candidates.iter().find(|(switch, _)| was_off(switch)) {
-        return Some((*text).to_owned());
-    }
-    let is_timeout = matches!(step.fact.kind, K::Attempts(_));
-    (is_timeout && has_no_time_to_retry(session.scenario())).then(|| NO_TIME_TO_RETRY.to_owned())
+    Some(text.to_owned())
 }
 
+/// Returns whether `switch` is off now, and is not toggled at any time after `since`.
+fn is_off_since(session: &Session, switch: &'static str, since: Instant) -> bool {
+    if !session.scene().switches.contains(&(switch, false)) {
+        return false;
+    }
+    let toggles = as_written(session).switches;
+    toggles.iter().all(|toggle| toggle.switch != switch || Instant(toggle.at.0) <= since)
+}
+
+/// Returns whether the clients of a cluster may retry, but their first attempt's timeout already
+/// uses up the request's deadline.
 fn has_no_time_to_retry(scenario: &Scenario) -> bool {
     let WorkloadSpec::Register(clients) = &scenario.workload else { return false };
     let may_retry = matches!(

@@ -1,7 +1,18 @@
 //! Renders the results of cause analysis (causal chains, abnormal conditions and fixes) as English,
 //! for the `faultlab run` report, the UI's explanation panel (key `w`) and JSON output.
+//!
+//! This file writes the full text of a chain. `brief` writes the short explanation.
+//!
+//! ```text
+//! <the finding>, plus 2 more failures
+//! Fault F1: <the fault>
+//! Error at <time>, quorum lost: <the error>
+//! Partly contained by <mechanisms>.
+//! Without F1, most or all of this goes away (rerun with the same seed).
+//! ```
 
 pub(crate) mod brief;
+mod candidates;
 pub(crate) mod conditions;
 pub(crate) mod confirmation;
 pub(crate) mod exhibit;
@@ -15,11 +26,11 @@ use std::collections::BTreeSet;
 use conditions::{error_name, is_reaction, is_term};
 
 use super::chain::{Chain, Containment};
+use super::containment::is_always_on;
 use super::explain_pending_request;
 use crate::english;
-use crate::lab::Session;
+use crate::lab::{Fault, Session};
 use crate::mechanisms;
-use crate::oracles::Finding;
 use crate::oracles::client_harm::Harm;
 use crate::sim::Instant;
 
@@ -30,6 +41,18 @@ const FAULTS_MAX: usize = 4;
 /// Fault-tolerance mechanisms that every client has. An explanation never says that they limited an
 /// outage, since that would be true of almost any outage.
 const BASIC_MECHANISMS: [&str; 2] = ["timeout", "retry"];
+/// The IDs of the errors that can keep an overload going after its trigger has ended.
+const FEEDBACK_ERRORS: [&str; 9] = [
+    "over capacity",
+    "retries",
+    "load rise",
+    "overloaded",
+    "queueing",
+    "wasted work",
+    "workers wait",
+    "pool wait",
+    "crash loop",
+];
 
 /// An intermediate error in a causal chain, between the faults and the finding, ready for display.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +63,7 @@ pub(crate) struct Step {
     pub(crate) text: String,
     /// Whether the name says something that the text does not.
     pub(crate) is_term: bool,
+    /// Whether the step is the protocol responding to an error as it is designed to.
     pub(crate) is_reaction: bool,
 }
 
@@ -54,83 +78,19 @@ impl Chain {
     /// Renders the chain: the finding, its faults, a timeline of the errors, and how the cause was
     /// confirmed.
     pub fn tell(&self, session: &Session) -> Vec<String> {
-        let errors = self.steps().into_iter();
-        let errors =
-            errors.map(|step| format!("Error at {}, {}: {}", step.at, step.name, step.text));
-        let closing = self.gap_sentence(session).into_iter();
-        let closing: Vec<String> =
-            closing.chain([self.confirmation_sentence(session, None)]).collect();
-        let lines =
-            std::iter::once(self.opening_sentence()).chain(self.fault_line(session)).chain(errors);
-        lines.chain(self.containment_sentence()).chain([closing.join(" ")]).collect()
-    }
-
-    /// Returns the errors between the faults and the finding, oldest first.
-    pub(crate) fn steps(&self) -> Vec<Step> {
-        let errors = self.errors.iter().filter(|error| **error != self.finding);
-        let step = |it: &Finding| Step {
-            at: it.at,
-            name: error_name(it),
-            text: it.text.clone(),
-            is_term: is_term(it),
-            is_reaction: is_reaction(it),
-        };
-        errors.map(step).collect()
-    }
-
-    /// Returns whether one of the errors can keep an overload going after its trigger has ended.
-    pub(crate) fn has_feedback(&self) -> bool {
-        const LOOPS: [&str; 9] = [
-            "over capacity",
-            "retries",
-            "load rise",
-            "overloaded",
-            "queueing",
-            "wasted work",
-            "workers wait",
-            "pool wait",
-            "crash loop",
-        ];
-        self.errors.iter().any(|error| LOOPS.contains(&error.property))
-    }
-
-    /// Returns whether the finding is harm that has happened, and not an error or a pending request.
-    fn is_harmful(&self) -> bool {
-        Harm::of(&self.finding).is_some() && !explain_pending_request::is_of_one(self)
-    }
-
-    /// Returns whether a fault is blamed for harm, but no error leads from the one to the other.
-    pub(crate) fn has_gap(&self, session: &Session) -> bool {
-        let harm = Harm::of(&self.finding).filter(|_| self.is_harmful());
-        let Some(harm) = harm.filter(|_| !self.faults.is_empty()) else { return false };
-        let scenario = session.scenario();
-        let rule = scenario.characteristics(session.custom_protocol().is_some()).quorum_rule;
-        let can_miss_writes = rule.can_miss_writes(scenario.nodes.into());
-        !self.errors.iter().any(|error| {
-            *error != self.finding && conditions::is_link(error, harm, can_miss_writes)
-        })
-    }
-
-    /// Admits a gap between the first fault and the failure, if there is one.
-    pub(crate) fn gap_sentence(&self, session: &Session) -> Option<String> {
-        let starts = session.faults().into_iter().map(|(fault, _)| fault);
-        let starts = starts.filter(|fault| self.faults.iter().any(|named| named.fault == fault.id));
-        let (from, to) = (starts.map(|fault| fault.at).min()?, self.finding.at);
-        self.has_gap(session).then(|| {
-            format!("The analysis cannot tell how the fault at {from} led to this at {to}.")
-        })
-    }
-
-    fn fault_line(&self, session: &Session) -> Option<String> {
-        let all = session.faults().into_iter().map(|(fault, _)| fault);
-        let ours = all.filter(|fault| self.faults.iter().any(|named| named.fault == fault.id));
-        let mut faults: Vec<String> = ours.map(|it| format!("{}: {}", it.id, it.spec)).collect();
-        let label = english::noun(faults.len(), "Fault");
-        if faults.len() > FAULTS_MAX {
-            let more = faults.split_off(FAULTS_MAX).len();
-            faults.push(format!("and {more} more"));
+        let mut lines = vec![self.opening_sentence()];
+        lines.extend(self.fault_line(session));
+        for step in self.steps() {
+            lines.push(format!("Error at {}, {}: {}", step.at, step.name, step.text));
         }
-        (!faults.is_empty()).then(|| format!("{label} {}", faults.join("; ")))
+        lines.extend(self.containment_sentence());
+
+        let confirmation = self.confirmation_sentence(session, None);
+        lines.push(match self.gap_sentence(session) {
+            Some(gap) => format!("{gap} {confirmation}"),
+            None => confirmation,
+        });
+        lines
     }
 
     fn opening_sentence(&self) -> String {
@@ -140,35 +100,115 @@ impl Chain {
         }
     }
 
-    /// Returns the display names of the mechanisms that limited the failure: those that cannot be
-    /// disabled, and those without which a rerun was worse.
-    pub(crate) fn limiting_mechanisms(&self) -> BTreeSet<&'static str> {
-        let harm = Harm::of(&self.finding);
-        let is_notable =
-            |by| harm.is_none_or(|it| it == Harm::Slow) || !BASIC_MECHANISMS.contains(&by);
-        let effective = self.containment.iter().filter(|held| {
-            let is_built_in = mechanisms::find(held.by).is_some_and(|it| it.switch.is_none());
-            (held.confirmed == Some(true) || is_built_in) && is_notable(held.by)
-        });
-        effective.map(|held| mechanisms::title(held.by)).collect()
+    fn fault_line(&self, session: &Session) -> Option<String> {
+        let faults = self.blamed_faults(session);
+        if faults.is_empty() {
+            return None;
+        }
+        let listed = faults.iter().take(FAULTS_MAX);
+        let mut parts: Vec<String> =
+            listed.map(|fault| format!("{}: {}", fault.id, fault.spec)).collect();
+        if faults.len() > FAULTS_MAX {
+            parts.push(format!("and {} more", faults.len() - FAULTS_MAX));
+        }
+        Some(format!("{} {}", english::noun(faults.len(), "Fault"), parts.join("; ")))
+    }
+
+    fn blamed_faults(&self, session: &Session) -> Vec<Fault> {
+        let faults = session.faults().into_iter().map(|(fault, _)| fault);
+        faults.filter(|fault| self.blames(fault.id)).collect()
+    }
+
+    /// Returns the errors between the faults and the finding, oldest first.
+    pub(crate) fn steps(&self) -> Vec<Step> {
+        self.errors
+            .iter()
+            .filter(|error| **error != self.finding)
+            .map(|error| Step {
+                at: error.at,
+                name: error_name(error),
+                text: error.text.clone(),
+                is_term: is_term(error),
+                is_reaction: is_reaction(error),
+            })
+            .collect()
+    }
+
+    /// Returns whether one of the errors can keep an overload going after its trigger has ended.
+    pub(crate) fn has_feedback(&self) -> bool {
+        self.errors.iter().any(|error| FEEDBACK_ERRORS.contains(&error.property))
+    }
+
+    /// Returns the harm that the finding reports, or `None` for an error or a pending request.
+    fn harm_done(&self) -> Option<Harm> {
+        if explain_pending_request::is_of_one(self) { None } else { Harm::of(&self.finding) }
+    }
+
+    /// Returns whether a fault is blamed for harm, but no error leads from the one to the other.
+    pub(crate) fn has_gap(&self, session: &Session) -> bool {
+        let Some(harm) = self.harm_done() else { return false };
+        if self.faults.is_empty() {
+            return false;
+        }
+        let scenario = session.scenario();
+        let rule = scenario.characteristics(session.custom_protocol().is_some()).quorum_rule;
+        let can_miss_writes = rule.can_miss_writes(scenario.nodes.into());
+        !self.errors.iter().any(|error| {
+            *error != self.finding && conditions::is_link(error, harm, can_miss_writes)
+        })
+    }
+
+    /// Returns a sentence that says that no known error leads from the faults to the failure, if
+    /// that is so.
+    pub(crate) fn gap_sentence(&self, session: &Session) -> Option<String> {
+        if !self.has_gap(session) {
+            return None;
+        }
+        let fault_at = self.blamed_faults(session).iter().map(|fault| fault.at).min()?;
+        let failure_at = self.finding.at;
+        Some(format!(
+            "The analysis cannot tell how the fault at {fault_at} led to this at {failure_at}."
+        ))
     }
 
     /// Returns a sentence on which mechanism contained the error or limited the failure, if any
     /// did.
     pub(crate) fn containment_sentence(&self) -> Option<String> {
         if Harm::of(&self.finding).is_some() {
-            let by = Vec::from_iter(self.limiting_mechanisms());
-            return (!by.is_empty())
-                .then(|| format!("Partly contained by {}.", english::list(&by, "and")));
+            let names = self.limiting_mechanisms();
+            if names.is_empty() {
+                return None;
+            }
+            return Some(format!("Partly contained by {}.", english::list(&names, "and")));
         }
+
         // Describe only one mechanism. Prefer the one that the finding itself is about, then one
         // whose effect a rerun confirmed.
-        let weight = |held: &&Containment| (held.by == self.finding.property, held.confirmed);
-        let Containment { by, text, confirmed, .. } = self.containment.iter().max_by_key(weight)?;
-        let by = mechanisms::title(by);
+        let best = self.containment.iter().max_by_key(|containment| {
+            (containment.by == self.finding.property, containment.confirmed)
+        });
+        let Containment { by: mechanism, text, confirmed, .. } = best?;
+        let name = mechanisms::title(mechanism);
         Some(match confirmed {
-            Some(true) => format!("Contained: {text}; without {by}, there would be more failures."),
+            Some(true) => {
+                format!("Contained: {text}; without {name}, there would be more failures.")
+            }
             _ => format!("Contained: {text}."),
         })
+    }
+
+    /// Returns the display names of the mechanisms that limited the failure: those that cannot be
+    /// disabled, and those without which a rerun was worse.
+    pub(crate) fn limiting_mechanisms(&self) -> BTreeSet<&'static str> {
+        let is_serious = Harm::of(&self.finding).is_some_and(|harm| harm != Harm::Slow);
+        let mut names = BTreeSet::new();
+        for Containment { by: mechanism, confirmed, .. } in &self.containment {
+            let is_effective = *confirmed == Some(true) || is_always_on(mechanism);
+            let is_obvious = is_serious && BASIC_MECHANISMS.contains(mechanism);
+            if is_effective && !is_obvious {
+                names.insert(mechanisms::title(mechanism));
+            }
+        }
+        names
     }
 }

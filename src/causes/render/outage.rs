@@ -1,35 +1,44 @@
 //! The last sentence of an explanation of an outage.
+//!
+//! For example: `386 requests fail (403 in the whole run)`.
 
+use super::brief::OutageSize;
 use crate::english;
 use crate::lab::Session;
 use crate::lab::assessment::Assessment;
-use crate::lab::text::findings::Said;
+use crate::lab::text::findings::FailureText;
 use crate::lab::text::statements::{of_aborts, of_outage};
 use crate::oracles::client_harm::Harm;
 use crate::sim::Instant;
 
-/// Counts the harmed requests, and gives the count of the lanes too if that is larger.
-pub(super) fn said(session: &Session, harm: Harm, count: u64, are_aborted: bool) -> Said {
+/// Says how many requests the outage harmed. Adds the count for the whole run, which the UI's chart
+/// shows, if that is larger. `are_aborted` means that all of them were aborted transactions.
+pub(super) fn describe(session: &Session, size: OutageSize, are_aborted: bool) -> FailureText {
+    let OutageSize { harm, requests } = size;
     let run = Assessment::of(session);
     let counts = run.counts_since(Instant::ZERO);
-    // A client that runs out of attempts gives up before its request can time out.
-    let is_abandoned = harm == Harm::Unanswered && u64::from(counts.timed_out) < count;
+    // Say "fail" instead of "time out" if fewer requests timed out than went unanswered. A client
+    // that runs out of attempts gives up before its request can time out.
+    let is_abandoned = harm == Harm::Unanswered && u64::from(counts.timed_out) < requests;
     let harm = if is_abandoned { Harm::Failed } else { harm };
-    let mut said = if are_aborted { of_aborts(count) } else { of_outage(harm, count) };
-    let (all, scope) = match harm {
-        Harm::Slow if u64::from(counts.slow) == count => {
-            (run.slow_requests(), "with those still waiting")
-        }
-        Harm::Slow if run.slow_requests() > counts.slow => {
-            (run.slow_requests(), "in the whole run, with those still waiting")
-        }
-        Harm::Slow => (run.slow_requests(), "in the whole run"),
-        Harm::Unanswered => (counts.failed(), "fail in the whole run"),
-        Harm::Failed => (counts.failed(), "in the whole run"),
-        _ => return said,
+    let mut text = if are_aborted { of_aborts(requests) } else { of_outage(harm, requests) };
+
+    let total = match harm {
+        Harm::Slow => run.slow_requests(),
+        Harm::Unanswered | Harm::Failed => counts.failed(),
+        _ => return text,
     };
-    if u64::from(all) > count {
-        said.statement = format!("{} ({} {scope})", said.statement, english::thousands(all));
+    if u64::from(total) > requests {
+        // Say what the larger total includes. The chart's total of slow requests also counts
+        // overdue ones that have not finished, which `counts.slow` does not.
+        let scope = match harm {
+            Harm::Slow if u64::from(counts.slow) == requests => "with those still waiting",
+            Harm::Slow if total > counts.slow => "in the whole run, with those still waiting",
+            // The statement says "time out", but the total counts every kind of failure.
+            Harm::Unanswered => "fail in the whole run",
+            _ => "in the whole run",
+        };
+        text.statement = format!("{} ({} {scope})", text.statement, english::thousands(total));
     }
-    said
+    text
 }

@@ -72,7 +72,7 @@ impl Claim<'_> {
             K::Elected { role, epoch, voters } => it.is_elected(role, epoch, &voters),
             K::DeposedLeader { role, epoch, successor_epoch } =>
                 it.serves_when_deposed((role, epoch), successor_epoch),
-            K::Decided { kind, is_own: _, has_request: _ } =>
+            K::Decided { kind, concerns_failure: _, has_request: _ } =>
                 it.record.decision().is_some_and(|(who, it)| (who, it.kind) == (self.node, kind)),
             K::LateWrite { epoch, is_after_pause } => it.is_late_write(epoch, is_after_pause),
             K::Dropped(reason) => it.is_dropped(reason),
@@ -88,7 +88,7 @@ impl Claim<'_> {
                     it.is_impaired(*node, *how, EventId(it.record.id.0 - 1))
                 }),
             K::QueueFull => it.ends().iter().all(|at| it.trace.is_overloaded(it.node, *at)),
-            K::Timeouts { impairment, is_cut, timeout } => it.times_out(timeout, impairment, is_cut),
+            K::Timeouts { impairment, is_partitioned: is_cut, timeout } => it.times_out(timeout, impairment, is_cut),
             K::SlowResponses { impairment, normal } => it.responds_slowly(normal, impairment),
             K::StillWaiting { caller_timeout, callee_timeout } =>
                 it.is_still_waiting(caller_timeout, callee_timeout),
@@ -160,7 +160,7 @@ impl Verdicts {
             }
             Support::Series(series) => {
                 let spaced = series.events.iter().step_by(series.events.len().div_ceil(EVENTS_MAX));
-                spaced.map(|it| claim(it.record.event, it.record.event, it.size)).collect()
+                spaced.map(|it| claim(it.record.event, it.record.event, it.detail)).collect()
             }
         };
         let debug = format!("{:?}", fact.kind);

@@ -3,7 +3,7 @@
 use super::conditions::Claim;
 use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::Bottleneck;
-use crate::causes::conditions::request_fates::Fate;
+use crate::causes::conditions::request_fates::AttemptOutcome;
 use crate::causes::conditions::throughput::Rates;
 use crate::lab::scenario::facts::RefusedWrite;
 use crate::lab::scenario::message_facts::{MessageFacts, Purpose};
@@ -115,10 +115,12 @@ impl Claim<'_> {
                 || self.cites(|it| matches!(it, P::Corrupt { spot, .. } if *spot == site)))
     }
 
-    pub fn attempt_has(&self, (fate, nodes): &(Fate, BTreeSet<Address>)) -> bool {
+    pub fn attempt_has(&self, (fate, nodes): &(AttemptOutcome, BTreeSet<Address>)) -> bool {
         let (to, serial) = match self.record.what {
             EventKind::Sent { to, detail } if detail.kind == &CALL => (to, detail.values[0]),
-            EventKind::Call(CallEvent::Failed { why, .. }) => return *fate == Fate::Failed(why),
+            EventKind::Call(CallEvent::Failed { why, .. }) => {
+                return *fate == AttemptOutcome::Failed(why);
+            }
             _ => return false,
         };
         let client = self.record.who.expect("a client sent it");
@@ -142,23 +144,23 @@ impl Claim<'_> {
         };
         nodes.contains(&to)
             && match *fate {
-                Fate::TimedOut(reason) => {
+                AttemptOutcome::TimedOut(reason) => {
                     (has_timer || is_last && request.is_unanswered()) && reason.is_none_or(is_lost)
                 }
-                Fate::TurnedAway => {
+                AttemptOutcome::TurnedAway => {
                     responses.next().is_some()
                         && (!is_last || request.outcome.is_none())
                         && self.trace.scenario.services().is_none()
                 }
-                Fate::Shed => is_lost(DropReason::Shed),
-                Fate::Rejected => is_last && request.is_rejected(),
-                Fate::Failed(reason) => responses.any(|response| {
+                AttemptOutcome::Shed => is_lost(DropReason::Shed),
+                AttemptOutcome::Rejected => is_last && request.is_rejected(),
+                AttemptOutcome::Failed(reason) => responses.any(|response| {
                     self.trace.effects(response.id).any(|it| {
                         matches!(it.what, EventKind::Call(CallEvent::Failed { why, .. })
                             if why == reason)
                     })
                 }),
-                Fate::Unharmed => {
+                AttemptOutcome::Unharmed => {
                     let is_declined = request.outcome == Some(crate::sim::Outcome::Refused)
                         && self.trace.scenario.protocol.facts().refused_write
                             != RefusedWrite::Failure;

@@ -251,7 +251,7 @@ fn the_mark_is_on_what_the_harmed_requests_waited_for() {
     assert!(matches!(marked(LOSSY_LINK), Some(K::WeakLink { .. })));
     assert!(matches!(marked(ONE_OF_TWO), Some(K::OverCapacity { .. })));
     assert!(matches!(marked(SLOW_ZONE), Some(K::ImpairedQuorum { .. })));
-    assert!(matches!(marked(ONLY_DEPENDENCY), Some(K::Timeouts { is_cut: true, .. })));
+    assert!(matches!(marked(ONLY_DEPENDENCY), Some(K::Timeouts { is_partitioned: true, .. })));
     assert!(matches!(marked(DEAD_IN_ROTATION), Some(K::OverCapacity { .. })));
     assert!(matches!(marked(RESTARTS), Some(K::InstanceChange(_))));
     assert!(matches!(marked(RETRY_STORM), Some(K::Retries)));
@@ -325,7 +325,7 @@ fn measured_capacity_is_what_the_settings_allow() {
     let over = detector.log.conditions.iter();
     let over = over.filter(|it| matches!(it.fact.kind, K::OverCapacity { .. }));
     let seconds: Vec<_> =
-        over.flat_map(Condition::events).map(|it| Rates::of_size(it.size)).collect();
+        over.flat_map(Condition::events).map(|it| Rates::of_size(it.detail)).collect();
     let mean = |of: fn(&Rates) -> u32| seconds.iter().map(of).sum::<u32>() / seconds.len() as u32;
     assert!(seconds.len() >= 6, "{seconds:?}");
     assert!(mean(|it| it.handled).abs_diff(80) <= 8, "{seconds:?}");

@@ -12,7 +12,7 @@ use crate::lab::assessment::{Assessment, FailureKind, Grade, State, Unobserved};
 use crate::lab::scenario::suggested_overrides::useful_timeouts;
 use crate::lab::text::node_steps::narrate;
 use crate::lab::text::values::ValueNames;
-use crate::lab::trace_queries::excerpt::Excerpt;
+use crate::lab::trace_queries::excerpt::{Excerpt, Extent};
 use crate::sim::{
     Address, Awaited, CallEvent, ClientReport, DecisionKind as D, EventKind, FaultId, Instant, Op,
     OrderTally, ProtocolEvent, Span,
@@ -54,9 +54,9 @@ fn the_late_write_of_a_paused_primary_is_told_and_drawn() {
     let mark = analysis.brief(&session).lines.into_iter().find(|it| it.is_deciding);
     let Some(Exhibit::Event(id, _)) = mark.map(|it| it.exhibit) else { panic!("it has a record") };
     let mut excerpt = Excerpt::new(&session);
-    excerpt.add_event(id, false);
+    excerpt.add_event(id, Extent::Minimal);
     let entries = excerpt.entries(&ValueNames::default());
-    assert!(entries.iter().any(|it| it.1.who == Address::Node(2) && it.1.passage().is_some()));
+    assert!(entries.iter().any(|it| it.1.source == Address::Node(2) && it.1.passage().is_some()));
 }
 
 #[test]
@@ -141,8 +141,10 @@ fn the_lane_of_a_stall_begins_when_progress_stopped() {
     );
     let session = case.run(1, None);
     let lanes = Assessment::of(&session).failure_lanes();
-    let stall =
-        lanes.iter().find(|it| matches!(it.what.kind, FailureKind::Stall(_))).expect("it stalls");
+    let stall = lanes
+        .iter()
+        .find(|it| matches!(it.subject.kind, FailureKind::Stall(_)))
+        .expect("it stalls");
     assert!((1_000_000..1_200_000).contains(&stall.bars[0].start.0), "{:?}", stall.bars);
 }
 
@@ -404,7 +406,7 @@ fn a_value_is_called_old_only_if_its_write_began_first() {
         assert!(is_old || writes[numbers[1] - 1].0 < writes[numbers[0] - 1].1, "{text}");
         // The diagram has both writes, and does not draw overlapping ones in turn.
         let mut excerpt = Excerpt::new(&session);
-        brief.witnesses.iter().for_each(|id| _ = excerpt.add_event(*id, false));
+        brief.witnesses.iter().for_each(|id| _ = excerpt.add_event(*id, Extent::Minimal));
         excerpt.add_rival_writes(&brief.witnesses);
         let entries = excerpt.entries(&brief.values);
         let [_, later] = [0, 1].map(|index| {

@@ -224,7 +224,7 @@ fn a_lasting_false_suspicion_stays_in_the_lanes_after_it_has_ended() {
         assert!(run.all_findings().any(|found| found.property == false_suspicion::KIND.property));
         assert!(session.silent_stalls().next().is_some());
         let lanes = run.failure_lanes();
-        assert!(matches!(&lanes[..], [lane] if lane.what.is_over), "{lanes:?}");
+        assert!(matches!(&lanes[..], [lane] if lane.subject.is_over), "{lanes:?}");
         // The property only asks that false suspicions end, so it holds.
         assert_eq!(run.grade(), Grade::Degraded);
     }

@@ -24,7 +24,7 @@ fn harm_without(
         }
         Input::Set { .. } => true,
     });
-    let (period, scenario) = (reruns.period, session.scenario());
+    let (period, scenario) = ((reruns.period.start, reruns.period.end), session.scenario());
     let trace = Trace::of_inputs(session, inputs, period.1, TraceLevel::Milestones);
     let count = |is_harmed: &dyn Fn(&RawRequest) -> bool| {
         let in_period =

@@ -55,8 +55,9 @@ impl Claim<'_> {
 
     pub fn is_still_waiting(&self, outer: Span, inner: Span) -> bool {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
-        let timeout =
-            |from, to| graph.dependency(from, to).map(|(it, index)| it.need(index).timeout);
+        let timeout = |from, to| {
+            graph.caller_and_dependency(from, to).map(|(it, index)| it.need(index).timeout)
+        };
         self.record.who.is_some_and(|caller| timeout(caller, self.node) == Some(outer))
             && timeout(self.node, self.peer) == Some(inner)
             && self.is_failed_call(self.record)
@@ -192,7 +193,8 @@ impl Claim<'_> {
 
     pub fn waits_for_pool(&self, connections: u32) -> bool {
         let graph = self.trace.scenario.service_graph().expect("a service graph");
-        let (caller, index) = graph.dependency(self.node, self.peer).expect("a dependency");
+        let (caller, index) =
+            graph.caller_and_dependency(self.node, self.peer).expect("a dependency");
         let need = caller.need(index);
         let mut notes = self.trace.notes(self.node, self.record.id).map(|(_, note)| note);
         let load = notes.rfind(|note| {

@@ -1,4 +1,11 @@
 //! Access to a run's trace, with indexes by record ID, request, node and fault.
+//!
+//! A fault acts through *primitives*, such as "drop the messages on this link". Some public names
+//! use older terms: a `lever` is a primitive, it is `pulled` when it is applied, a `withheld`
+//! message is a dropped one, and `noise` is the normal message latency.
+//!
+//! Likewise, a `call` is a client's request, `lives` are changes of process state, and `lists` are
+//! membership configurations.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -23,8 +30,8 @@ pub trait Memory {
     /// Lists the records of applied fault primitives, in order.
     fn pulled(&self) -> Vec<&Record> {
         let (first, next) = self.reach();
-        let known = (first.0..next.0).map_while(|id| self.record(EventId(id)));
-        known.filter(|record| matches!(record.what, EventKind::Pulled { .. })).collect()
+        let stored = (first.0..next.0).map_while(|id| self.record(EventId(id)));
+        stored.filter(|record| matches!(record.what, EventKind::Pulled { .. })).collect()
     }
 }
 
@@ -80,9 +87,9 @@ impl Memory for RegeneratedTrace {
 
 /// Returns the longest normal message latency. A shorter delay is not attributed to a fault.
 pub fn noise(network: &NetworkSpec) -> Span {
-    let far = [network.cross_zone.as_ref(), network.cross_region.as_ref()];
-    let all = std::iter::once(&network.latency).chain(far.into_iter().flatten());
-    let longest = all.map(|latency| match latency {
+    let latencies =
+        [Some(&network.latency), network.cross_zone.as_ref(), network.cross_region.as_ref()];
+    let longest = latencies.into_iter().flatten().map(|latency| match latency {
         LatencySpec::Fixed(span) => *span,
         LatencySpec::Uniform(range) => *range.0.end(),
         // An exponential latency has no maximum, so use five times the mean of its tail. Fewer than
@@ -132,20 +139,22 @@ impl Index {
     pub fn read(memory: &dyn Memory, end: EventId, network: &NetworkSpec) -> Index {
         let mut index = Index { noise: noise(network), ..Index::default() };
         let (first, next) = memory.reach();
-        let known = (first.0..next.0.min(end.0)).map_while(|id| memory.record(EventId(id)));
-        for record in known {
+        let end = next.min(end);
+        for record in (first.0..end.0).map_while(|id| memory.record(EventId(id))) {
             index.index_record(memory, record);
         }
-        let paused = std::mem::take(&mut index.paused);
-        let now = memory.record(EventId(next.0.min(end.0).saturating_sub(1))).map(|last| last.at);
-        for since in paused.into_values() {
-            index.note_pause_effect(memory, since, now.unwrap_or_default());
+
+        // Count the pauses that have not ended as lasting until the last record.
+        let last_record = memory.record(EventId(end.0.saturating_sub(1)));
+        let now = last_record.map(|record| record.at).unwrap_or_default();
+        for pause in std::mem::take(&mut index.paused).into_values() {
+            index.note_pause_effect(memory, pause, now);
         }
         index
     }
 
     fn index_record(&mut self, memory: &dyn Memory, record: &Record) {
-        let who = record.who;
+        let node = record.who;
         match &record.what {
             EventKind::Pulled { fault, .. }
             | EventKind::Injected(fault)
@@ -153,19 +162,20 @@ impl Index {
                 self.levers.insert(record.id, *fault);
                 return;
             }
-            EventKind::Client(note) => {
-                if let Some(call) = called(note) {
-                    self.calls.entry(call).or_default().push(record.id);
+            EventKind::Client(report) => {
+                if let Some(request) = called(report) {
+                    self.calls.entry(request).or_default().push(record.id);
                 }
             }
             EventKind::Noted(ProtocolEvent::Role { .. } | ProtocolEvent::Suspects(_)) => {
-                push(&mut self.states, who, record.id);
+                push(&mut self.states, node, record.id);
             }
-            EventKind::Noted(ProtocolEvent::Holds(held)) if who == Some(held.version.1) => {
-                let mut causes = record.because.iter().filter_map(|c| memory.record(c.id()));
-                if causes.any(|cause| matches!(lever_of(cause), Some(FaultPrimitive::Clock { .. })))
-                {
-                    self.misdated.insert(held.value, record.id);
+            EventKind::Noted(ProtocolEvent::Holds(stored)) => {
+                // A version is a timestamp and the node that assigned it. Only that node's clock
+                // can have skewed it, so ignore the copies at other replicas.
+                let timestamped_by = stored.version.1;
+                if node == Some(timestamped_by) && cites_clock_fault(memory, record) {
+                    self.misdated.insert(stored.value, record.id);
                 }
             }
             EventKind::Noted(
@@ -173,18 +183,20 @@ impl Index {
             ) => {
                 self.transactions.push(record.id);
             }
-            EventKind::Noted(note) if changes_membership(note) => self.lists.push(record.id),
+            EventKind::Noted(event) if changes_membership(event) => self.lists.push(record.id),
+            // The first boot has no cause, and is no restart.
             EventKind::Booted if !record.because.is_empty() => {
-                push(&mut self.boots, who, record.id);
+                push(&mut self.boots, node, record.id);
             }
             EventKind::Life(process_state) => {
                 self.index_process_state(memory, record, *process_state);
             }
+            // The first cause of a message is its send. Any other cause interfered with it.
             EventKind::Delivered { .. } if record.because.len() > 1 => {
-                push(&mut self.late, who, record.id);
+                push(&mut self.late, node, record.id);
             }
             EventKind::Withheld { from, .. } if record.because.len() > 1 => {
-                push(&mut self.withheld, who, record.id);
+                push(&mut self.withheld, node, record.id);
                 push(&mut self.withheld, Some(*from), record.id);
             }
             _ => {}
@@ -199,40 +211,49 @@ impl Index {
         process_state: ProcessState,
     ) {
         push(&mut self.lives, record.who, record.id);
-        let Some(who) = record.who else { return };
-        if let Some(since) = self.paused.remove(&who) {
-            self.note_pause_effect(memory, since, record.at);
+        let Some(node) = record.who else { return };
+        if let Some(pause) = self.paused.remove(&node) {
+            self.note_pause_effect(memory, pause, record.at);
         }
         if process_state == ProcessState::Paused {
-            self.paused.insert(who, record.id);
+            self.paused.insert(node, record.id);
         }
     }
 
     /// Stores `record` as the first effect of the faults that caused it, if they have none yet.
     fn note_effect(&mut self, memory: &dyn Memory, record: &Record) {
         for cause in &record.because {
-            let Some(fault) = self.levers.get(&cause.id()).copied() else { continue };
-            let counts = match &record.what {
+            let Some(fault) = self.fault_of(cause.id()) else { continue };
+            // A short delay is not an effect. Of the changes of process state only a crash counts
+            // here, because `note_pause_effect` judges a pause once its length is known.
+            let is_abnormal = match &record.what {
                 EventKind::Delivered { .. } => self.is_late(memory, record),
                 EventKind::Life(process_state) => *process_state == ProcessState::Down,
                 EventKind::Healed(_) => false,
                 _ => true,
             };
-            if counts {
+            if is_abnormal {
                 self.effects.entry(fault).or_insert(record.id);
             }
         }
     }
 
-    fn note_pause_effect(&mut self, memory: &dyn Memory, since: EventId, until: Instant) {
-        let Some(record) = memory.record(since) else { return };
-        let applied = record.because.iter().find_map(|cause| self.levers.get(&cause.id()));
-        if let Some(fault) = applied.copied()
+    /// Stores the start of a pause as its fault's first effect, if the pause lasted longer than the
+    /// normal latency and the fault has no earlier effect.
+    fn note_pause_effect(&mut self, memory: &dyn Memory, pause: EventId, until: Instant) {
+        let Some(record) = memory.record(pause) else { return };
+        let fault = record.because.iter().find_map(|cause| self.fault_of(cause.id()));
+        if let Some(fault) = fault
             && until.since(record.at) > self.noise
         {
-            let first = self.effects.entry(fault).or_insert(since);
-            *first = (*first).min(since);
+            let first_effect = self.effects.entry(fault).or_insert(pause);
+            *first_effect = pause.min(*first_effect);
         }
+    }
+
+    /// Returns the fault that record `id` injects, applies or heals, if any.
+    pub(super) fn fault_of(&self, id: EventId) -> Option<FaultId> {
+        self.levers.get(&id).copied()
     }
 
     /// If a node is paused or down at time `at`, returns that state and when it began.
@@ -242,8 +263,8 @@ impl Index {
         node: Address,
         at: Instant,
     ) -> Option<(ProcessState, Instant)> {
-        let known = self.lives.get(&node)?.iter().filter_map(|id| memory.record(*id));
-        let last = known.take_while(|record| record.at <= at).last()?;
+        let changes = self.lives.get(&node)?.iter().filter_map(|id| memory.record(*id));
+        let last = changes.take_while(|record| record.at <= at).last()?;
         match last.what {
             EventKind::Life(process_state) if process_state != ProcessState::Up => {
                 Some((process_state, last.at))
@@ -254,34 +275,35 @@ impl Index {
 
     /// Returns whether a delivery took longer than the normal latency.
     pub fn is_late(&self, memory: &dyn Memory, record: &Record) -> bool {
-        let sent = record.because.first().and_then(|cause| memory.record(cause.id()));
-        sent.is_some_and(|sent| record.at.since(sent.at) > self.noise)
+        let send = first_cause(record).and_then(|id| memory.record(id));
+        send.is_some_and(|send| record.at.since(send.at) > self.noise)
     }
 
-    /// Returns the last record of node `who` before record `end` in the given per-node table, such
+    /// Returns the last record of `node` before record `end` in the given per-node table, such
     /// as `Index::boots`.
     pub fn last_before(
-        of: &BTreeMap<Address, Vec<EventId>>,
-        who: Address,
+        table: &BTreeMap<Address, Vec<EventId>>,
+        node: Address,
         end: EventId,
     ) -> Option<EventId> {
-        let these = of.get(&who)?;
-        let place = these.partition_point(|id| *id < end);
-        place.checked_sub(1).map(|place| these[place])
+        let ids = table.get(&node)?;
+        let count_before = ids.partition_point(|id| *id < end);
+        ids[..count_before].last().copied()
     }
 
-    /// Iterates, newest first, over node `who`'s records in `of`, a per-node table such as
+    /// Iterates, newest first, over the records of `node` in a per-node table such as
     /// `Index::boots`. Yields only the records between time `since` and record `end`, inclusive.
     pub fn recent<'a>(
-        of: &'a BTreeMap<Address, Vec<EventId>>,
-        who: Address,
+        table: &'a BTreeMap<Address, Vec<EventId>>,
+        node: Address,
         memory: &'a dyn Memory,
         (since, end): (Instant, EventId),
     ) -> impl Iterator<Item = EventId> + 'a {
-        let these = of.get(&who).map_or(&[][..], Vec::as_slice);
-        let place = these.partition_point(|id| *id <= end);
-        let newest_first = these[..place].iter().rev().copied();
-        newest_first.take_while(move |id| memory.record(*id).is_some_and(|r| r.at >= since))
+        let ids = table.get(&node).map_or(&[][..], Vec::as_slice);
+        let count_through_end = ids.partition_point(|id| *id <= end);
+        let newest_first = ids[..count_through_end].iter().rev().copied();
+        newest_first
+            .take_while(move |id| memory.record(*id).is_some_and(|record| record.at >= since))
     }
 }
 
@@ -291,8 +313,8 @@ pub(crate) fn evidence<'a>(memory: &'a dyn Memory, finding: &'a Finding) -> Evid
 }
 
 /// Returns the request that a client report refers to, if any.
-pub fn called(note: &ClientReport) -> Option<(Address, u32)> {
-    note.call().map(|call| (call.client, call.serial))
+pub fn called(report: &ClientReport) -> Option<(Address, u32)> {
+    report.call().map(|call| (call.client, call.serial))
 }
 
 /// Returns the fault primitive that a record applies, if any.
@@ -303,8 +325,19 @@ pub fn lever_of(record: &Record) -> Option<&FaultPrimitive> {
     }
 }
 
-fn push(to: &mut BTreeMap<Address, Vec<EventId>>, who: Option<Address>, id: EventId) {
-    if let Some(who) = who {
-        to.entry(who).or_default().push(id);
+/// Returns the event that `record` continues: the send of a delivered or dropped message, the event
+/// that started a timer, or the event that a node was handling.
+pub(crate) fn first_cause(record: &Record) -> Option<EventId> {
+    record.because.first().map(|cause| cause.id())
+}
+
+fn cites_clock_fault(memory: &dyn Memory, record: &Record) -> bool {
+    let mut causes = record.because.iter().filter_map(|cause| memory.record(cause.id()));
+    causes.any(|cause| matches!(lever_of(cause), Some(FaultPrimitive::Clock { .. })))
+}
+
+fn push(table: &mut BTreeMap<Address, Vec<EventId>>, node: Option<Address>, id: EventId) {
+    if let Some(node) = node {
+        table.entry(node).or_default().push(id);
     }
 }

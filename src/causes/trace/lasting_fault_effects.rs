@@ -1,6 +1,9 @@
 //! Finds the lasting effects of faults behind a finding: lost disk state and skewed timestamps.
+//!
+//! A *finding* is an oracle's report that a property is violated. These effects can long precede
+//! its evidence, so `search_roots` uses this module to start the search for causes from them too.
 
-use super::index::{Index, Memory};
+use super::index::{Index, Memory, first_cause};
 use crate::oracles::{Finding, finding_facts};
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record};
 
@@ -8,16 +11,23 @@ use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record};
 /// violation and cites only client records, returns the node that responded to the client instead.
 pub(crate) fn evidence_nodes(memory: &dyn Memory, finding: &Finding) -> Vec<Address> {
     let evidence = finding.evidence.iter().chain([&finding.event]);
-    let nodes = evidence.filter_map(|id| memory.record(*id)?.who);
-    let nodes: Vec<Address> = nodes.filter(|who| who.is_node()).collect();
-    if !nodes.is_empty() || !finding.violates_guarantee() {
-        return nodes;
-    }
-    let delivery = memory.record(finding.event).and_then(|record| record.because.first());
-    match delivery.and_then(|delivery| memory.record(delivery.id())).map(|delivery| &delivery.what)
+    let addresses = evidence.filter_map(|id| memory.record(*id)?.who);
+    let mut nodes: Vec<Address> = addresses.filter(|address| address.is_node()).collect();
+    if nodes.is_empty()
+        && finding.violates_guarantee()
+        && let Some(node) = responder(memory, finding.event)
     {
-        Some(EventKind::Delivered { from, .. }) if from.is_node() => vec![*from],
-        _ => nodes,
+        nodes.push(node);
+    }
+    nodes
+}
+
+/// Returns the node whose message caused a client's record, if one did.
+fn responder(memory: &dyn Memory, client_record: EventId) -> Option<Address> {
+    let cause = first_cause(memory.record(client_record)?)?;
+    match memory.record(cause)?.what {
+        EventKind::Delivered { from, .. } if from.is_node() => Some(from),
+        _ => None,
     }
 }
 
@@ -42,9 +52,9 @@ pub(crate) fn skewed_timestamp_record(
     }
     let evidence = finding.evidence.iter().chain([&finding.event]);
     let values = evidence.filter_map(|id| finding_facts::value(memory.record(*id)?));
-    let stamps = values.filter_map(|value| index.misdated.get(&value).copied());
-    stamps.max_by_key(|id| match memory.record(*id).map(|record| &record.what) {
-        Some(EventKind::Noted(ProtocolEvent::Holds(held))) => Some(held.version),
+    let skewed_records = values.filter_map(|value| index.misdated.get(&value).copied());
+    skewed_records.max_by_key(|id| match &memory.record(*id)?.what {
+        EventKind::Noted(ProtocolEvent::Holds(stored)) => Some(stored.version),
         _ => None,
     })
 }

@@ -1,6 +1,11 @@
 //! Reduces the causal path from a finding to a fault to a few informative trace records.
+//!
+//! A path lists record IDs backwards in time, from the finding (a violation that an oracle
+//! reported) to the fault. A `Proposal` is a fault that the backward search reached, with its path.
 
 use std::cmp::Reverse;
+
+use itertools::Itertools;
 
 use super::backward_slice::Proposal;
 use super::index::Memory;
@@ -12,52 +17,62 @@ use crate::sim::{EventId, EventKind, ProtocolEvent, Record};
 /// Maximum number of trace records in a causal path shown to the user.
 pub const PATH_LENGTH_MAX: usize = 6;
 
-/// Returns the causal path from the finding to one of the faults in `named`, preferring direct
-/// causes and then shorter paths. If `named` is empty, the path holds only the finding's own
-/// record.
+/// Returns the causal path from the finding to one of the `blamed` faults, preferring direct causes
+/// and then shorter paths. If no fault is blamed, the path holds only the finding's own record.
 pub(crate) fn best_path(
     finding: &Finding,
-    named: &[Named],
+    blamed: &[Named],
     proposals: &[Proposal],
 ) -> Vec<EventId> {
-    let candidates = named.iter().filter_map(|named| {
-        let candidate = proposals.iter().find(|proposal| proposal.fault == named.fault)?;
-        Some(candidate)
-    });
+    let candidates = blamed
+        .iter()
+        .filter_map(|named| proposals.iter().find(|proposal| proposal.fault == named.fault));
     let best = candidates.min_by_key(|candidate| {
         (Reverse(candidate.strength), candidate.path.len(), candidate.fault)
     });
-    if let Some(candidate) = best {
-        let mut path = candidate.path.clone();
-        if path.first() != Some(&finding.event) {
-            path.insert(0, finding.event);
-            if path.len() > PATH_LENGTH_MAX {
-                path.remove(1);
-            }
+    let Some(best) = best else {
+        // The trace shows no path, so link the finding directly to the first fault's first effect.
+        return match blamed.first() {
+            Some(named) if named.via != finding.event => vec![finding.event, named.via],
+            _ => vec![finding.event],
+        };
+    };
+
+    let mut path = best.path.clone();
+    // The search may have started from other evidence. Begin with the finding's own record, and if
+    // the path is then too long, drop the record that the search started from.
+    if path.first() != Some(&finding.event) {
+        path.insert(0, finding.event);
+        if path.len() > PATH_LENGTH_MAX {
+            path.remove(1);
         }
-        return path;
     }
-    let via = named.first().map(|named| named.via).filter(|via| *via != finding.event);
-    std::iter::once(finding.event).chain(via).collect()
+    path
 }
 
 /// Shortens a causal path to its two ends and the most informative trace records between them.
 pub(crate) fn shorten_path(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
     let [first, between @ .., last] = path else { return path.to_vec() };
-    let known = between.iter().filter_map(|id| memory.record(*id));
-    let weighed = known.map(|record| (record.id, informativeness(record)));
-    let mut links: Vec<(EventId, u8)> = weighed.filter(|(_, weight)| *weight > 0).collect();
-    while links.len() > PATH_LENGTH_MAX - 2 {
-        let lightest = links.iter().enumerate().min_by_key(|(place, (_, w))| (*w, *place));
-        let Some((place, _)) = lightest else { break };
-        links.remove(place);
+    let mut middle: Vec<&Record> = between.iter().filter_map(|id| memory.record(*id)).collect();
+    middle.retain(|record| informativeness(record) > 0);
+    // Drop the least informative records until the rest fit between the two ends.
+    while middle.len() > PATH_LENGTH_MAX - 2
+        && let Some(least) = middle.iter().position_min_by_key(|record| informativeness(record))
+    {
+        middle.remove(least);
     }
-    let between = links.into_iter().map(|(id, _)| id);
-    std::iter::once(*first).chain(between).chain(std::iter::once(*last)).collect()
+
+    let mut shortened = vec![*first];
+    shortened.extend(middle.iter().map(|record| record.id));
+    shortened.push(*last);
+    shortened
 }
 
 /// Returns how informative a trace record is in a causal path shown to the user. 0 means that it is
 /// not worth showing.
+///
+/// Losses rank highest: a dropped message, a change of process state, or lost disk writes. Then
+/// come protocol events, timeouts, client reports and recoveries, and deliveries.
 pub(crate) fn informativeness(record: &Record) -> u8 {
     match &record.what {
         EventKind::Withheld { .. } | EventKind::Life(_) | EventKind::Forgot { .. } => 5,

@@ -1,12 +1,16 @@
 //! Detects the errors that a fault causes directly: a wrong clock, and a crash that comes later.
+//!
+//! A clock can jump (an event) or drift (a state). If it lags, its node may also serve reads under
+//! a lease that has really expired.
 
 use super::Rule;
 use crate::causes::conditions::Observation;
+use crate::causes::conditions::cluster_state::Applied;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, DecisionKind, EventKind, FaultId, FaultPrimitive, Instant, ProcessState,
+    Address, DecisionKind, EventKind, FaultId, FaultPrimitive, Instant, ProcessState, Record,
 };
 
 #[derive(Debug, Default)]
@@ -14,71 +18,95 @@ pub(super) struct FaultEffects {
     /// The start time of each fault, used to detect a delayed crash, such as one from a memory
     /// leak. Set to `None` at the fault's first crash, so that only that crash is logged.
     onsets: SmallMap<FaultId, Option<Instant>>,
+    /// The `ClockDrift` states that have not ended.
     drifts: OpenStates,
     /// The fault that has set back or slowed down each node's clock.
     lagging_clocks: SmallMap<Address, FaultId>,
 }
 
-impl FaultEffects {
-    fn update_clocks(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let mut drifts = Vec::new();
-        for (_, fault, primitive) in seen.cluster.primitives() {
-            let FaultPrimitive::Clock { node, drift_ppm, .. } = primitive else { continue };
-            let kind = ConditionKind::ClockDrift(*drift_ppm);
-            let nodes = node.members().iter().filter(|_| *drift_ppm != 0);
-            drifts.extend(nodes.map(|it| Fact::at_node(*it, kind.clone()).caused_by(Some(fault))));
-        }
-        log.set_open_states(&mut self.drifts, drifts, seen.record);
-    }
-
-    /// Detects a read under a lease that only a lagging clock keeps valid.
-    fn lease_overrun(&self, seen: &Observation<'_>) -> Option<Fact> {
-        let (node, decision) = seen.record.decision()?;
-        if decision.kind != (DecisionKind::ReadsLocally { has_lease: true }) {
-            return None;
-        }
-        let fault = *self.lagging_clocks.get(&node)?;
-        let (_, own_epoch) = seen.cluster.role(node)?;
-        let (.., latest_epoch) = seen.cluster.leader?;
-        let fact = Fact::at_node(node, ConditionKind::LeaseOverrun).caused_by(Some(fault));
-        (latest_epoch > own_epoch).then_some(fact)
-    }
-}
-
 impl Rule for FaultEffects {
-    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let Observation { record, cluster, .. } = *seen;
+    fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
         match (&record.what, record.who) {
-            (EventKind::Pulled { fault, lever }, _) => {
-                self.onsets.entry(*fault).or_insert(Some(record.at));
-                // No record cites a jump whose effect is that something does not happen.
-                if let FaultPrimitive::Clock { node, step_us, drift_ppm } = &**lever {
-                    if *step_us < 0 || *drift_ppm < 0 {
-                        for node in node.members() {
-                            self.lagging_clocks.insert(*node, *fault);
-                        }
-                    }
-                    for node in node.members().iter().filter(|_| *step_us != 0) {
-                        let fact = Fact::at_node(*node, ConditionKind::ClockJump(*step_us));
-                        log.add_event(fact.caused_by(Some(*fault)), record);
-                    }
-                }
+            (EventKind::Pulled { fault, lever: primitive }, _) => {
+                self.on_fault_applied(record, *fault, primitive, log);
             }
             (EventKind::Life(ProcessState::Down), Some(node)) => {
-                let fault = record.because.iter().find_map(|it| cluster.fault_applied_by(it.id()));
-                let onset = fault.and_then(|fault| self.onsets.get_mut(&fault)?.take());
-                if onset.is_some_and(|onset| onset < record.at) {
-                    let fact = Fact::at_node(node, ConditionKind::LateCrash).caused_by(fault);
-                    log.add_event(fact, record);
-                }
+                self.on_crash(observation, node, log);
             }
             _ => {}
         }
-        if let Some(fact) = self.lease_overrun(seen) {
+        if let Some(fact) = self.lease_overrun(observation) {
             log.add_event(fact, record);
         }
         if cluster.has_changed {
-            self.update_clocks(seen, log);
+            self.update_drifts(observation, log);
         }
+    }
+}
+
+impl FaultEffects {
+    fn on_fault_applied(
+        &mut self,
+        record: &Record,
+        fault: FaultId,
+        primitive: &FaultPrimitive,
+        log: &mut ConditionLog,
+    ) {
+        self.onsets.entry(fault).or_insert(Some(record.at));
+
+        // Log a clock jump at once. If its effect is that something does not happen, no later
+        // record will cite it.
+        let FaultPrimitive::Clock { node: targets, step_us, drift_ppm } = primitive else { return };
+        for node in targets.members() {
+            if *step_us < 0 || *drift_ppm < 0 {
+                self.lagging_clocks.insert(*node, fault);
+            }
+            if *step_us != 0 {
+                let fact = Fact::at_node(*node, ConditionKind::ClockJump(*step_us));
+                log.add_event(fact.caused_by(Some(fault)), record);
+            }
+        }
+    }
+
+    /// Logs a crash if it is the first that its fault causes, and comes after that fault began.
+    fn on_crash(&mut self, observation: &Observation<'_>, node: Address, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let Some(fault) = cluster.fault_cited_by(record) else { return };
+        let Some(onset) = self.onsets.get_mut(&fault) else { return };
+        let is_delayed = onset.is_some_and(|onset| onset < record.at);
+        *onset = None;
+        if is_delayed {
+            let fact = Fact::at_node(node, ConditionKind::LateCrash);
+            log.add_event(fact.caused_by(Some(fault)), record);
+        }
+    }
+
+    /// Detects a read under a lease that only a lagging clock keeps valid.
+    fn lease_overrun(&self, observation: &Observation<'_>) -> Option<Fact> {
+        let Observation { record, cluster, .. } = *observation;
+        let (node, decision) = record.decision()?;
+        if !matches!(decision.kind, DecisionKind::ReadsLocally { has_lease: true }) {
+            return None;
+        }
+        let fault = *self.lagging_clocks.get(&node)?;
+        // The node is deposed if a leader has been elected in a later epoch than its own.
+        let is_deposed = cluster.leader?.epoch > cluster.tenure(node)?.epoch;
+        is_deposed.then(|| Fact::at_node(node, ConditionKind::LeaseOverrun).caused_by(Some(fault)))
+    }
+
+    fn update_drifts(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let mut drifts = Vec::new();
+        for Applied { fault, primitive } in observation.cluster.primitives() {
+            if let FaultPrimitive::Clock { node: targets, drift_ppm, .. } = primitive.as_ref()
+                && *drift_ppm != 0
+            {
+                for node in targets.members() {
+                    let fact = Fact::at_node(*node, ConditionKind::ClockDrift(*drift_ppm));
+                    drifts.push(fact.caused_by(Some(*fault)));
+                }
+            }
+        }
+        log.set_open_states(&mut self.drifts, drifts, observation.record);
     }
 }

@@ -1,13 +1,20 @@
-//! Detects a heartbeat that is overdue because its sender's timers are too long.
+//! Detects a heartbeat that is overdue because a fault has slowed its sender's timers.
+//!
+//! The sign is that a node times out on a healthy peer although the peer's latest heartbeat
+//! arrived: nothing was lost, and the next heartbeat has not been sent yet.
 
 use std::collections::BTreeMap;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
+use crate::causes::conditions::cluster_state::{Applied, Cluster, targets_of};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::lab::scenario::message_facts::{MessageFacts, Purpose};
-use crate::sim::{Address, Awaited, DecisionKind, EventKind, FaultId, FaultPrimitive, Setting};
+use crate::sim::{
+    Address, Awaited, DecisionKind, EventKind, FaultId, FaultPrimitive, MessageSummary, Record,
+    Setting,
+};
 
 #[derive(Debug, Default)]
 pub(super) struct Heartbeats {
@@ -15,46 +22,57 @@ pub(super) struct Heartbeats {
     has_arrived: BTreeMap<(Address, Address), bool>,
 }
 
-/// Returns the fault that makes the timers of `node` fire late, if any.
-fn stretching_fault(seen: &Observation<'_>, node: Address) -> Option<FaultId> {
-    let stretches = |primitive: &FaultPrimitive| match primitive {
-        FaultPrimitive::Setting { setting: Setting::Timers { factor }, .. } => *factor > 1,
-        FaultPrimitive::Clock { drift_ppm, .. } => *drift_ppm < 0,
-        _ => false,
-    };
-    let mut own =
-        seen.cluster.primitives().filter(|it| it.2.held().unwrap_or_default().contains(&node));
-    own.find(|it| stretches(it.2)).map(|it| it.1)
-}
-
 impl Rule for Heartbeats {
-    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let record = seen.record;
-        let Some(who) = record.who else { return };
-        let is_heartbeat = |detail| MessageFacts::of(detail, None).purpose == Purpose::Heartbeat;
+    fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let Some(node) = record.who else { return };
         match &record.what {
             EventKind::Sent { to, detail } if is_heartbeat(detail) => {
-                self.has_arrived.insert((who, *to), false);
+                self.has_arrived.insert((node, *to), false);
             }
             EventKind::Delivered { from, detail } if is_heartbeat(detail) => {
-                self.has_arrived.insert((*from, who), true);
+                self.has_arrived.insert((*from, node), true);
             }
             _ => {}
         }
-        let sender = record.decision().and_then(|(_, decision)| match decision.kind {
-            DecisionKind::PhiExceeded(_)
-            | DecisionKind::TimesOut(Awaited::Leader | Awaited::Heartbeat, _) => {
-                decision.kind.peer()
-            }
-            _ => None,
-        });
-        if let Some(sender) = sender
-            && self.has_arrived.get(&(sender, who)) == Some(&true)
-            && seen.cluster.impairment(sender).is_none()
-            && let Some(fault) = stretching_fault(seen, sender)
+
+        if let Some(sender) = overdue_sender(record)
+            && self.has_arrived.get(&(sender, node)) == Some(&true)
+            && cluster.impairment(sender).is_none()
+            && let Some(fault) = fault_slowing_timers(cluster, sender)
         {
-            let fact = Fact::between(sender, who, ConditionKind::HeartbeatNotDue);
+            let fact = Fact::between(sender, node, ConditionKind::HeartbeatNotDue);
             log.add_event(fact.caused_by(Some(fault)), record);
         }
+    }
+}
+
+fn is_heartbeat(message: &MessageSummary) -> bool {
+    MessageFacts::of(message, None).purpose == Purpose::Heartbeat
+}
+
+/// If `record` is a timeout on a peer's heartbeat, returns that peer.
+fn overdue_sender(record: &Record) -> Option<Address> {
+    let (_, decision) = record.decision()?;
+    match decision.kind {
+        DecisionKind::PhiExceeded(_)
+        | DecisionKind::TimesOut(Awaited::Leader | Awaited::Heartbeat, _) => decision.kind.peer(),
+        _ => None,
+    }
+}
+
+/// Returns the fault that makes the timers of `node` fire late, if any.
+fn fault_slowing_timers(cluster: &Cluster, node: Address) -> Option<FaultId> {
+    let applied = cluster.primitives().find(|Applied { primitive, .. }| {
+        slows_timers(primitive) && targets_of(primitive).contains(&node)
+    })?;
+    Some(applied.fault)
+}
+
+const fn slows_timers(primitive: &FaultPrimitive) -> bool {
+    match primitive {
+        FaultPrimitive::Setting { setting: Setting::Timers { factor }, .. } => *factor > 1,
+        FaultPrimitive::Clock { drift_ppm, .. } => *drift_ppm < 0,
+        _ => false,
     }
 }

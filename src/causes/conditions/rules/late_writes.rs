@@ -1,46 +1,55 @@
 //! Detects the message with which a replaced primary overwrites newer data.
+//!
+//! The sign is a replica's decision to accept a stale primary. The condition is logged at the
+//! delivery that led to that decision, and says whether the primary sent the message after a pause.
 
 use super::Rule;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::causes::trace::index::first_cause;
 use crate::sim::collections::SmallMap;
 use crate::sim::{Address, DecisionKind, EventId, EventKind, ProcessState, Record};
 
 #[derive(Debug, Default)]
 pub(super) struct LateWrites {
-    /// When each node was last paused, unless it has crashed since.
+    /// The record of each node's latest pause, unless it has crashed since.
     paused: SmallMap<Address, EventId>,
-    /// The message that is being handled.
-    arrival: Option<Record>,
+    /// The delivery of the message that is being handled.
+    delivery: Option<Record>,
 }
 
 impl Rule for LateWrites {
-    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let record = seen.record;
-        let Some(who) = record.who else { return };
+    fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let Some(node) = record.who else { return };
         match record.what {
-            EventKind::Life(ProcessState::Paused) => _ = self.paused.insert(who, record.id),
-            EventKind::Life(ProcessState::Down) => _ = self.paused.remove(&who),
-            // The pause is beside the point if the node still led when it resumed.
-            EventKind::Life(ProcessState::Up)
-                if seen.cluster.leader.is_some_and(|it| it.0 == who) =>
-            {
-                self.paused.remove(&who);
+            EventKind::Life(ProcessState::Paused) => {
+                self.paused.insert(node, record.id);
             }
-            EventKind::Delivered { .. } => self.arrival = Some(record.clone()),
+            EventKind::Life(ProcessState::Down) => {
+                self.paused.remove(&node);
+            }
+            // The pause is irrelevant if the node was still the primary when it resumed.
+            EventKind::Life(ProcessState::Up) if cluster.is_leader(node) => {
+                self.paused.remove(&node);
+            }
+            EventKind::Delivered { .. } => self.delivery = Some(record.clone()),
             _ => {}
         }
+
         if let Some((_, decision)) = record.decision()
-            && let DecisionKind::AcceptsStalePrimary { old, theirs: epoch, .. } = decision.kind
-            && let Some(arrival) = &self.arrival
+            && let DecisionKind::AcceptsStalePrimary { primary, primary_epoch: epoch, .. } =
+                decision.kind
+            && let Some(delivery) = &self.delivery
         {
-            let sent = arrival.because.first().map(|it| it.id());
-            let is_after_pause = self.paused.get(&old).is_some_and(|paused| Some(*paused) < sent);
-            log.add_event(
-                Fact::between(old, who, ConditionKind::LateWrite { epoch, is_after_pause }),
-                arrival,
-            );
+            // Record IDs increase with time, and the first cause of a delivery is its send.
+            let is_after_pause = match (self.paused.get(&primary), first_cause(delivery)) {
+                (Some(pause), Some(send)) => *pause < send,
+                _ => false,
+            };
+            let kind = ConditionKind::LateWrite { epoch, is_after_pause };
+            log.add_event(Fact::between(primary, node, kind), delivery);
         }
     }
 }

@@ -1,249 +1,327 @@
-//! Detects leaders that are impaired, deposed or replaced, and elections.
+//! Detects elections, and leaders that are impaired, deposed or replaced.
+//!
+//! "Leader" includes a primary, and an *epoch* is a term, ballot or view. A leader is *deposed* if
+//! it still considers itself leader after another node has been elected in a later epoch. An
+//! impairment is *unnoticed* while the node's heartbeats still arrive and nothing *challenges* it,
+//! by starting an election or suspecting it.
+//!
+//! The rule logs these conditions:
+//!
+//! * `Elected` and `VoteAfterDiskLoss`, when a node becomes leader.
+//! * `AwaitingDetection`, when a node crashes and the protocol must wait to notice.
+//! * `RoleImpaired`, while the leader, coordinator or lock service is impaired.
+//! * `HeartbeatsArrive`, for each heartbeat that hides an impairment. These are logged as
+//!   `UNNOTICED`, and amended to `NOTICED_LATER` if a challenge follows.
+//! * `DeposedLeader`, when a client gets a result from a deposed leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rule;
+use super::vote_tally::VoteTally;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::{Cluster, Impairment};
+use crate::causes::conditions::cluster_state::{Cluster, Impairment, Tenure};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
+use crate::causes::trace::index::first_cause;
 use crate::lab::scenario::message_facts::{MessageFacts, Purpose};
 use crate::sim::client::ANSWER;
 use crate::sim::collections::SmallMap;
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, Instant, MessageClass, Outcome, ProtocolEvent,
-    Record, Role, Span,
+    Address, ClientReport, EventId, EventKind, Instant, MessageClass, MessageSummary, Outcome,
+    ProtocolEvent, Record, Role, Span,
 };
 
 /// If a leader stays impaired this long without an election, its heartbeats are reported as hiding
 /// the fault.
 const FAILOVER_MAX: Span = Span::millis(500);
 const UNNOTICED: ConditionKind = ConditionKind::HeartbeatsArrive { is_temporary: false };
+const NOTICED_LATER: ConditionKind = ConditionKind::HeartbeatsArrive { is_temporary: true };
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Vote {
+    voter: Address,
+    candidate: Address,
+    epoch: u64,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Leadership {
-    /// The nodes that consider themselves leader, with their role and epoch.
-    leaders: SmallMap<Address, (Role, u64)>,
-    /// The votes on their way, by voter and candidate: the epoch, and the record of the vote's cause.
-    cast: BTreeMap<(Address, Address), (u64, EventId)>,
-    /// The votes that each candidate has received in its latest epoch.
-    votes: SmallMap<Address, (u64, BTreeSet<Address>)>,
+    /// The nodes that consider themselves leader.
+    leaders: SmallMap<Address, Tenure>,
+    last_elected: Option<Tenure>,
+    tally: VoteTally,
+    /// The nodes that have lost writes to their disks, and the votes that they have cast since.
     lost_disk: BTreeSet<Address>,
-    /// The votes that were cast after a loss of disk state, as (candidate, epoch, voter).
-    votes_after_loss: BTreeSet<(Address, u64, Address)>,
-    /// The responses that deposed leaders have sent, by their latest record.
+    votes_after_disk_loss: BTreeSet<Vote>,
+    /// The responses that deposed leaders have sent, keyed by the record of the send, and then by
+    /// that of the delivery.
     deposed_responses: BTreeMap<EventId, Fact>,
-    last_elected: Option<(Address, u64)>,
+
     /// The nodes that some failure detector has suspected.
     suspected: BTreeSet<Address>,
     /// Time since which the leader has been impaired without any node starting an election.
     unchallenged_since: Option<Instant>,
     /// What has been logged about the heartbeats of nodes that are still impaired.
     unnoticed: BTreeSet<Fact>,
-    open: OpenStates,
+    impaired_roles: OpenStates,
+}
+
+impl Rule for Leadership {
+    fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        self.follow_deposed_response(observation, log);
+        self.tally.observe(record);
+        match (&record.what, record.who) {
+            (EventKind::Noted(ProtocolEvent::Role { .. }), Some(node)) => {
+                self.on_role_change(observation, node, log);
+            }
+            (&EventKind::Noted(ProtocolEvent::Voted { epoch, candidate }), Some(voter)) => {
+                self.on_vote(observation, Vote { voter, candidate, epoch }, log);
+            }
+            (EventKind::Life(_), Some(node))
+                if cluster.impairment(node) == Some(Impairment::Down) =>
+            {
+                self.on_crash(observation, node, log);
+            }
+            (EventKind::Noted(ProtocolEvent::Suspects(suspect)), _) => {
+                self.on_suspicion(cluster, *suspect, log);
+            }
+            // A crash has lost at least one disk write.
+            (EventKind::Forgot { writes: 1.. }, Some(node)) => {
+                self.lost_disk.insert(node);
+            }
+            (EventKind::Delivered { from, detail }, _) => {
+                if let Some(fact) = self.unnoticed_impairment(observation, *from, detail) {
+                    self.unnoticed.insert(fact.clone());
+                    log.add_event(fact, record);
+                }
+            }
+            _ => {}
+        }
+        if cluster.has_changed {
+            self.update_impaired_roles(observation, log);
+        }
+    }
 }
 
 impl Leadership {
-    /// Lists the impaired nodes that others depend on: the leader, coordinator or lock service.
-    /// Excludes proposers (a temporary role), crashed leaders, and partitioned leaders, which the
-    /// quorum rule reports.
-    fn impaired_roles(&self, cluster: &Cluster) -> Vec<Fact> {
-        let leader = cluster.leader.filter(|(node, role, _)| {
-            *role == Role::Coordinator
-                || self.leaders.contains_key(node)
-                    && cluster.impairment(*node) != Some(Impairment::Partitioned)
-        });
-        let leader = leader.map(|(node, role, _)| (node, role));
-        let holders = leader
-            .into_iter()
-            .chain(cluster.protocol.lock_service.map(|node| (node, Role::Member)));
-        let impaired = |(node, role)| {
-            let kind = ConditionKind::RoleImpaired { role, impairment: cluster.impairment(node)? };
-            Some(Fact::at_node(node, kind).caused_by(cluster.worst_fault_at(node)))
-        };
-        holders.filter_map(impaired).collect()
-    }
-
-    fn update_roles(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let Observation { record, cluster, .. } = *seen;
-        let facts = self.impaired_roles(cluster);
-        // A node that has recovered was never found out. One that has crashed or stepped down was.
-        self.unnoticed.retain(|it| it.node.is_some_and(|node| cluster.impairment(node).is_some()));
-        if facts.is_empty() && self.unchallenged_since.is_some() {
-            self.challenge(log);
-        } else if !facts.iter().all(|fact| self.open.contains_key(fact)) {
-            self.unchallenged_since = Some(record.at);
+    fn on_role_change(
+        &mut self,
+        observation: &Observation<'_>,
+        node: Address,
+        log: &mut ConditionLog,
+    ) {
+        let cluster = observation.cluster;
+        let Some(tenure) = cluster.tenure(node) else { return };
+        // A candidate that cannot reach a quorum is no threat to the leader.
+        if tenure.role == Role::Candidate && cluster.has_quorum(node) {
+            self.note_challenge(log);
         }
-        log.set_open_states(&mut self.open, facts, record);
-    }
-
-    fn log_heartbeat(&mut self, fact: Fact, record: &Record, log: &mut ConditionLog) {
-        self.unnoticed.insert(fact.clone());
-        log.add_event(fact, record);
-    }
-
-    /// Notes that the leader's heartbeats no longer keep it in office.
-    fn challenge(&mut self, log: &mut ConditionLog) {
-        self.unchallenged_since = None;
-        for fact in std::mem::take(&mut self.unnoticed) {
-            log.amend(&fact, ConditionKind::HeartbeatsArrive { is_temporary: true });
-        }
-    }
-
-    fn count_vote(&mut self, voter: Address, candidate: Address, epoch: u64) {
-        let votes = self.votes.entry(candidate).or_default();
-        if votes.0 < epoch {
-            *votes = (epoch, BTreeSet::new());
-        }
-        votes.1.extend((votes.0 == epoch).then_some(voter));
-    }
-
-    /// Counts a vote once its candidate gets a message that the voter has sent since.
-    fn follow_vote(&mut self, record: &Record) {
-        if let (EventKind::Delivered { from, .. }, Some(candidate)) = (&record.what, record.who)
-            && let Some((epoch, voted)) = self.cast.get(&(*from, candidate)).copied()
-            && record.because.first().is_some_and(|sent| sent.id() > voted)
-        {
-            self.cast.remove(&(*from, candidate));
-            self.count_vote(*from, candidate, epoch);
-        }
-    }
-
-    fn take_role(&mut self, seen: &Observation<'_>, node: Address, log: &mut ConditionLog) {
-        let Some((role, epoch)) = seen.cluster.role(node) else { return };
-        if role == Role::Candidate && seen.cluster.has_quorum(node) {
-            self.challenge(log);
-        }
-        if !role.is_alone() {
+        let is_leader_or_primary = tenure.role.is_alone();
+        if !is_leader_or_primary {
             self.leaders.remove(&node);
             return;
         }
-        self.leaders.insert(node, (role, epoch));
+        self.leaders.insert(node, tenure);
+
         // If a restarted primary resumes the view that it already led, there was no election to
         // log.
-        let predecessor = self.last_elected.replace((node, epoch));
-        if predecessor == Some((node, epoch)) && !self.votes.contains_key(&node) {
+        let predecessor = self.last_elected.replace(tenure);
+        let is_resuming = predecessor
+            .is_some_and(|previous| previous.node == node && previous.epoch == tenure.epoch);
+        if is_resuming && !self.tally.has_votes(node) {
             return;
         }
-        self.challenge(log);
-        let voters = self.votes.remove(&node).filter(|(voted_in, _)| *voted_in == epoch);
-        let voters = Vec::from_iter(voters.map(|(_, voters)| voters).unwrap_or_default());
-        for voter in voters.iter().filter(|it| self.votes_after_loss.contains(&(node, epoch, **it)))
-        {
+        self.note_challenge(log);
+        self.log_election(observation, tenure, predecessor, log);
+    }
+
+    fn log_election(
+        &mut self,
+        observation: &Observation<'_>,
+        winner: Tenure,
+        predecessor: Option<Tenure>,
+        log: &mut ConditionLog,
+    ) {
+        let Observation { record, cluster, .. } = *observation;
+        let Tenure { node, role, epoch } = winner;
+        let mut voters = self.tally.take_voters(node, epoch);
+        for &voter in &voters {
+            if self.votes_after_disk_loss.contains(&Vote { voter, candidate: node, epoch }) {
+                let kind = ConditionKind::VoteAfterDiskLoss { epoch };
+                log.add_event(Fact::between(voter, node, kind), record);
+            }
+        }
+
+        // A Byzantine node's vote is not recorded, so the list would be too short for a quorum.
+        if !cluster.byzantine_nodes().is_empty() {
+            voters.clear();
+        }
+        let failed_leader = predecessor
+            .map(|previous| previous.node)
+            .filter(|previous| *previous != node && cluster.is_unavailable(*previous));
+        let fact = Fact::at_node(node, ConditionKind::Elected { role, epoch, voters });
+        log.add_event(Fact { peer: failed_leader, ..fact }, record);
+    }
+
+    fn on_vote(&mut self, observation: &Observation<'_>, vote: Vote, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let Vote { voter, candidate, epoch } = vote;
+        self.tally.cast(record, voter, candidate, epoch);
+        if !self.lost_disk.contains(&voter) {
+            return;
+        }
+        self.votes_after_disk_loss.insert(vote);
+        // Voters that lost disk state are normally logged when their candidate becomes leader. A
+        // proposer never becomes leader, so log such a voter as soon as it votes.
+        if cluster.role(candidate) == Some(Role::Proposer) {
+            let kind = ConditionKind::VoteAfterDiskLoss { epoch };
+            log.add_event(Fact::between(voter, candidate, kind), record);
+        }
+    }
+
+    fn on_crash(&mut self, observation: &Observation<'_>, node: Address, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let was_leader = self.leaders.remove(&node).is_some();
+        // With a leader, only its crash has to be detected. Without one, any crash does.
+        if cluster.protocol.detects_failures && (was_leader || cluster.leader.is_none()) {
+            let is_lease = cluster.protocol.lock_service.is_some();
             log.add_event(
-                Fact::between(*voter, node, ConditionKind::VoteAfterDiskLoss { epoch }),
-                seen.record,
+                Fact::at_node(node, ConditionKind::AwaitingDetection { is_lease }),
+                record,
             );
         }
-        // A liar's vote is not recorded, so the list would be too short for a quorum.
-        let voters = if seen.cluster.byzantine_nodes().is_empty() { voters } else { Vec::new() };
-        let replaced = predecessor.map(|it| it.0).filter(|it| *it != node);
-        let peer = seen.cluster.unavailable(replaced.into_iter()).first().map(|it| it.1);
-        let fact = Fact::at_node(node, ConditionKind::Elected { role, epoch, voters });
-        log.add_event(Fact { peer, ..fact }, seen.record);
+    }
+
+    fn on_suspicion(&mut self, cluster: &Cluster, suspect: Address, log: &mut ConditionLog) {
+        self.suspected.insert(suspect);
+        // In Raft and Paxos a suspicion is no challenge yet, because the campaign that follows may
+        // come to nothing.
+        if cluster.leader.is_some() && !cluster.protocol.has_views {
+            return;
+        }
+        for fact in self.unnoticed.extract_if(.., |fact| fact.node == Some(suspect)) {
+            log.amend(&fact, NOTICED_LATER);
+        }
+        self.unchallenged_since = None;
+    }
+
+    /// Notes that the leader's heartbeats no longer keep it in office: amends what was logged as
+    /// unnoticed, and stops timing how long the leader goes unchallenged.
+    fn note_challenge(&mut self, log: &mut ConditionLog) {
+        self.unchallenged_since = None;
+        for fact in std::mem::take(&mut self.unnoticed) {
+            log.amend(&fact, NOTICED_LATER);
+        }
+    }
+
+    /// Returns a fact if `message`, which has just been delivered, hides that its sender is
+    /// impaired.
+    fn unnoticed_impairment(
+        &self,
+        observation: &Observation<'_>,
+        sender: Address,
+        message: &MessageSummary,
+    ) -> Option<Fact> {
+        let Observation { record, cluster, .. } = *observation;
+        // Without a leader, a heartbeat hides a gray failure until some node suspects its sender.
+        let Some(leader) = cluster.leader else {
+            let hides_gray_failure = matches!(record.who, Some(Address::Node(_)))
+                && cluster.impairment(sender) == Some(Impairment::Gray)
+                && !self.suspected.contains(&sender)
+                && MessageFacts::of(message, None).purpose == Purpose::Heartbeat;
+            return hides_gray_failure
+                .then(|| Fact::at_node(sender, UNNOTICED).labelled(message.kind.name));
+        };
+
+        // A primary with views sends no heartbeats. Its backups watch for progress instead.
+        let is_sign_of_life =
+            message.kind.nature == MessageClass::Probe || cluster.protocol.has_views;
+        let is_from_leader = leader.node == sender && leader.role.is_alone();
+        let is_failover_overdue = record.at > self.unchallenged_since? + FAILOVER_MAX;
+        (is_sign_of_life && is_from_leader && is_failover_overdue)
+            .then(|| Fact::at_node(sender, UNNOTICED).caused_by(cluster.worst_fault_at(sender)))
+    }
+
+    fn update_impaired_roles(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        // Forget the nodes that have recovered, so that they stay logged as unnoticed. Those that
+        // have crashed or stepped down are still impaired, and are amended below.
+        self.unnoticed
+            .retain(|fact| fact.node.is_some_and(|node| cluster.impairment(node).is_some()));
+
+        let facts = self.find_impaired_roles(cluster);
+        // If the impaired leader has gone, treat that as a challenge. If there is a new impairment,
+        // start timing how long it goes unchallenged.
+        if facts.is_empty() && self.unchallenged_since.is_some() {
+            self.note_challenge(log);
+        } else if facts.iter().any(|fact| !self.impaired_roles.contains_key(fact)) {
+            self.unchallenged_since = Some(record.at);
+        }
+        log.set_open_states(&mut self.impaired_roles, facts, record);
+    }
+
+    /// Lists the impaired nodes that others depend on: the leader, coordinator or lock service.
+    /// Excludes proposers (a temporary role), crashed leaders, and partitioned leaders, which the
+    /// quorum rule reports.
+    fn find_impaired_roles(&self, cluster: &Cluster) -> Vec<Fact> {
+        let mut facts = Vec::new();
+        if let Some(Tenure { node, role, .. }) = cluster.leader {
+            let is_partitioned = cluster.impairment(node) == Some(Impairment::Partitioned);
+            if role == Role::Coordinator || (self.leaders.contains_key(&node) && !is_partitioned) {
+                facts.extend(impaired_role(cluster, node, role));
+            }
+        }
+        // The lock service has no role of its own, and is logged as a `Member`.
+        if let Some(lock_service) = cluster.protocol.lock_service {
+            facts.extend(impaired_role(cluster, lock_service, Role::Member));
+        }
+        facts
+    }
+
+    /// Follows a response from a deposed leader to its client, and logs it if it is a result.
+    fn follow_deposed_response(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        match &record.what {
+            EventKind::Sent { detail, .. } if detail.kind == &ANSWER => {
+                if let Some(fact) = record.who.and_then(|server| self.deposed(cluster, server)) {
+                    self.deposed_responses.insert(record.id, fact);
+                }
+            }
+            EventKind::Delivered { detail, .. } if detail.kind == &ANSWER => {
+                if let Some(fact) = self.take_deposed_response(record) {
+                    self.deposed_responses.insert(record.id, fact);
+                }
+            }
+            EventKind::Client(ClientReport::Returned {
+                outcome: Outcome::Read(_) | Outcome::Written,
+                ..
+            }) => {
+                if let Some(fact) = self.take_deposed_response(record) {
+                    log.add_event(fact, record);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Removes and returns the deposed leader's response that caused `record`, if one did.
+    fn take_deposed_response(&mut self, record: &Record) -> Option<Fact> {
+        self.deposed_responses.remove(&first_cause(record)?)
     }
 
     /// Returns a `DeposedLeader` condition if `server` still considers itself leader although
     /// another node has replaced it.
     fn deposed(&self, cluster: &Cluster, server: Address) -> Option<Fact> {
-        let (role, epoch) = *self.leaders.get(&server)?;
-        let (successor, _, successor_epoch) = cluster.leader.filter(|it| it.2 > epoch)?;
-        let kind = ConditionKind::DeposedLeader { role, epoch, successor_epoch };
-        Some(Fact::between(server, successor, kind))
-    }
-
-    /// Follows a response from a deposed leader to its client, and logs it if it is a result.
-    fn follow_deposed_response(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let record = seen.record;
-        let mut earlier = || self.deposed_responses.remove(&record.because.first()?.id());
-        let fact = match &record.what {
-            EventKind::Sent { detail, .. } if detail.kind == &ANSWER => {
-                record.who.and_then(|server| self.deposed(seen.cluster, server))
-            }
-            EventKind::Delivered { detail, .. } if detail.kind == &ANSWER => earlier(),
-            EventKind::Client(ClientReport::Returned {
-                outcome: Outcome::Read(_) | Outcome::Written,
-                ..
-            }) => return earlier().into_iter().for_each(|fact| log.add_event(fact, record)),
-            _ => None,
-        };
-        self.deposed_responses.extend(fact.map(|fact| (record.id, fact)));
+        let Tenure { role, epoch, .. } = *self.leaders.get(&server)?;
+        let successor = cluster.leader.filter(|leader| leader.epoch > epoch)?;
+        let kind = ConditionKind::DeposedLeader { role, epoch, successor_epoch: successor.epoch };
+        Some(Fact::between(server, successor.node, kind))
     }
 }
 
-impl Rule for Leadership {
-    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let Observation { record, cluster, .. } = *seen;
-        self.follow_deposed_response(seen, log);
-        self.follow_vote(record);
-        match (&record.what, record.who) {
-            (EventKind::Noted(ProtocolEvent::Role { .. }), Some(node)) => {
-                self.take_role(seen, node, log);
-            }
-            (EventKind::Noted(ProtocolEvent::Voted { epoch, candidate }), Some(voter)) => {
-                // Voters that lost disk state are normally logged when their candidate becomes
-                // leader. A proposer never becomes leader, so log such a voter as soon as it votes.
-                let is_proposer = cluster.role(*candidate).is_some_and(|it| it.0 == Role::Proposer);
-                if is_proposer && self.lost_disk.contains(&voter) {
-                    let kind = ConditionKind::VoteAfterDiskLoss { epoch: *epoch };
-                    log.add_event(Fact::between(voter, *candidate, kind), record);
-                }
-                if self.lost_disk.contains(&voter) {
-                    self.votes_after_loss.insert((*candidate, *epoch, voter));
-                }
-                if voter == *candidate {
-                    self.count_vote(voter, *candidate, *epoch);
-                } else {
-                    // An fsync releases the message of a vote just before the vote is recorded.
-                    let cause = record.because.first().map_or(record.id, |cause| cause.id());
-                    self.cast.insert((voter, *candidate), (*epoch, cause));
-                }
-            }
-            (EventKind::Life(_), Some(node))
-                if cluster.impairment(node) == Some(Impairment::Down) =>
-            {
-                let has_led = self.leaders.remove(&node).is_some();
-                if cluster.protocol.detects_failures && (has_led || cluster.leader.is_none()) {
-                    let is_lease = cluster.protocol.lock_service.is_some();
-                    let kind = ConditionKind::AwaitingDetection { is_lease };
-                    log.add_event(Fact::at_node(node, kind), record);
-                }
-            }
-            (EventKind::Noted(ProtocolEvent::Suspects(node)), _) => {
-                self.suspected.insert(*node);
-                // Raft and Paxos suspect before they campaign, which may then come to nothing.
-                if cluster.leader.is_none_or(|_| cluster.protocol.has_views) {
-                    for fact in self.unnoticed.extract_if(.., |it| it.node == Some(*node)) {
-                        log.amend(&fact, ConditionKind::HeartbeatsArrive { is_temporary: true });
-                    }
-                    self.unchallenged_since = None;
-                }
-            }
-            (EventKind::Delivered { from, detail }, Some(Address::Node(_)))
-                if cluster.leader.is_none()
-                    && cluster.impairment(*from) == Some(Impairment::Gray)
-                    && !self.suspected.contains(from)
-                    && MessageFacts::of(detail, None).purpose == Purpose::Heartbeat =>
-            {
-                let fact = Fact::at_node(*from, UNNOTICED);
-                self.log_heartbeat(fact.labelled(detail.kind.name), record, log);
-            }
-            (EventKind::Forgot { writes: 1.. }, Some(node)) => {
-                self.lost_disk.insert(node);
-            }
-            // A primary with views sends no heartbeats. Its backups watch for progress instead.
-            (EventKind::Delivered { from, detail }, _)
-                if (detail.kind.nature == MessageClass::Probe || cluster.protocol.has_views)
-                    && self.unchallenged_since.is_some_and(|it| record.at > it + FAILOVER_MAX)
-                    && cluster.leader.is_some_and(|it| it.0 == *from && it.1.is_alone()) =>
-            {
-                let fact = Fact::at_node(*from, UNNOTICED);
-                self.log_heartbeat(fact.caused_by(cluster.worst_fault_at(*from)), record, log);
-            }
-            _ => {}
-        }
-        if cluster.has_changed {
-            self.update_roles(seen, log);
-        }
-    }
+/// Returns a `RoleImpaired` condition if `node` is impaired.
+fn impaired_role(cluster: &Cluster, node: Address, role: Role) -> Option<Fact> {
+    let kind = ConditionKind::RoleImpaired { role, impairment: cluster.impairment(node)? };
+    Some(Fact::at_node(node, kind).caused_by(cluster.worst_fault_at(node)))
 }

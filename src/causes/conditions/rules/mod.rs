@@ -1,7 +1,8 @@
 //! The rules that detect abnormal conditions, such as a lost quorum, in a trace.
 //!
 //! To add a condition, add a [`ConditionKind`](super::condition_kind::ConditionKind), log it in a
-//! rule here, give it a sentence in `render::conditions`, and check that sentence in `causes::tests`.
+//! rule here, give it a sentence in `render::conditions`, and check that sentence in
+//! `causes::tests`.
 
 mod altered_data;
 mod client_requests;
@@ -23,6 +24,7 @@ mod service_calls;
 mod tests;
 mod unread_messages;
 mod unvoted_aborts;
+mod vote_tally;
 
 use std::fmt::Debug;
 
@@ -35,7 +37,7 @@ use crate::sim::{TraceLevel, TraceSink};
 
 /// Detects one family of abnormal conditions in a trace. Rules are independent of each other.
 pub(super) trait Rule: Debug + Send + Sync {
-    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog);
+    fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog);
 }
 
 /// Creates the rules that apply to a scenario.
@@ -54,21 +56,24 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
         }
         return rules;
     }
+
+    // The remaining rules are for the replicas of a protocol, and not for a graph of services.
     rules.push(Box::<client_requests::Requests>::default());
     rules.push(Box::<fault_effects::FaultEffects>::default());
     rules.push(Box::new(replica_data::Replicas::new(scenario)));
     rules.push(Box::<heartbeats::Heartbeats>::default());
     rules.push(Box::<leadership::Leadership>::default());
-
     rules.push(Box::<quorum::Quorum>::default());
     if scenario.protocol.facts().runs_transactions {
         rules.push(Box::<unvoted_aborts::UnvotedAborts>::default());
     }
-    if scenario.characteristics(false).lock_service.is_some() {
+    let is_custom = false;
+    if scenario.characteristics(is_custom).lock_service.is_some() {
         rules.push(Box::<late_writes::LateWrites>::default());
     }
-
-    if scenario.switches.iter().any(|it| it.switch == INBOX_FIRST && !it.on) {
+    // A timeout can overtake a waiting message only if the scenario turns off the setting that
+    // makes nodes read their inbox first.
+    if scenario.switches.iter().any(|planned| planned.switch == INBOX_FIRST && !planned.on) {
         rules.push(Box::new(unread_messages::UnreadMessages::new(scenario)));
     }
     rules.push(Box::<membership_change_errors::Membership>::default());
@@ -77,6 +82,8 @@ pub(super) fn rules_for(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
 
 /// Returns whether the feature toggle `switch` exists in the scenario and is initially off.
 fn is_switch_off(scenario: &Scenario, switch: &str) -> bool {
-    let world = build_simulation::world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
-    world.scene().switches.contains(&(switch, false))
+    // Build the simulation without running it, only to read its initial settings.
+    let seed = 0;
+    let world = build_simulation::world(scenario, seed, &mut TraceSink::new(TraceLevel::Nothing));
+    world.scene().switches.iter().any(|&(name, is_on)| name == switch && !is_on)
 }

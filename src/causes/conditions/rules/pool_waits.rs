@@ -1,7 +1,8 @@
 //! Works out for which connection pools calls are waiting.
 //!
-//! An instance reports only the first pool to run out, and only by its size. So this also watches
-//! for a connection that is reused at the instant at which it becomes free.
+//! Each instance of a service has one pool for each dependency, which the service graph calls a
+//! `need`. An instance reports only the first pool to run out, and only by its size. So this also
+//! watches for a connection that is reused at the instant at which it becomes free.
 
 use std::collections::BTreeMap;
 
@@ -28,56 +29,79 @@ pub(super) struct PoolWaits {
 
 impl PoolWaits {
     /// Processes a record that `calls` has already seen.
-    pub fn observe(&mut self, record: &Record, layout: &ServiceGraph, calls: &OpenCalls) {
-        let Some(who) = record.who else { return };
-        let Some(service) = layout.of(who) else { return };
+    pub fn observe(&mut self, record: &Record, graph: &ServiceGraph, calls: &OpenCalls) {
+        let Some(instance) = record.who else { return };
+        let Some(service) = graph.of(instance) else { return };
         match record.what {
+            // A pool of this many connections is exhausted.
             EventKind::Noted(ProtocolEvent::Taken { connections, .. }) => {
-                let pool = |index: usize| Pool {
+                let pools = (0..service.needs.len()).map(|index| Pool {
                     freed_at: None,
                     has_queue: u64::from(service.need(index).pool) == connections,
-                };
-                self.overloaded.insert(who, (0..service.needs.len()).map(pool).collect());
+                });
+                self.overloaded.insert(instance, pools.collect());
             }
+            // The instance's own queue is full. Start to watch its pools, with no call waiting yet.
             EventKind::Noted(ProtocolEvent::Overloaded { .. }) => {
-                self.overloaded.insert(who, vec![Pool::default(); service.needs.len()]);
+                self.overloaded.insert(instance, vec![Pool::default(); service.needs.len()]);
             }
             EventKind::Noted(
                 ProtocolEvent::Relieved | ProtocolEvent::Instance(InstanceEvent::Restarted(_)),
             )
-            | EventKind::Life(ProcessState::Down) => _ = self.overloaded.remove(&who),
+            | EventKind::Life(ProcessState::Down) => {
+                self.overloaded.remove(&instance);
+            }
             _ => {}
         }
-        let Some(pools) = self.overloaded.get_mut(&who) else { return };
+        self.observe_call(record, instance, graph, calls);
+    }
+
+    /// Updates a pool of `caller` if `record` is a request that uses it or a response that frees
+    /// it.
+    fn observe_call(
+        &mut self,
+        record: &Record,
+        caller: Address,
+        graph: &ServiceGraph,
+        calls: &OpenCalls,
+    ) {
+        let Some(pools) = self.overloaded.get_mut(&caller) else { return };
         let Some(leg) = record.what.call_leg() else { return };
         let (CallLeg::Request(callee, _) | CallLeg::Response(callee, _)) = leg;
-        let Some((_, index)) = layout.dependency(who, callee) else { return };
-        let need = service.need(index);
+        let Some((service, index)) = graph.caller_and_dependency(caller, callee) else { return };
+        let dependency = service.need(index);
         let pool = &mut pools[index];
         match leg {
             CallLeg::Response(..) => pool.freed_at = Some(record.at),
-            // A connection that is held is in use without a call, so calls say nothing about it.
-            CallLeg::Request(..) if need.hold_connection => {}
+            // With `hold_connection`, a request keeps its connection between calls, so the number
+            // of open calls says nothing about the pool.
+            CallLeg::Request(..) if dependency.hold_connection => {}
             CallLeg::Request(..) => {
-                // After a timeout, the trace has the next call before the failure of the last.
-                let open = calls.count(who, callee);
-                pool.has_queue =
-                    open > need.pool || open == need.pool && pool.freed_at == Some(record.at);
+                // A call has waited if it takes the last connection at the instant at which a
+                // response frees it. It has also waited if there seem to be more open calls than
+                // connections: after a timeout, the trace has the next call before the failure of
+                // the last.
+                let open = calls.count(caller, callee);
+                let is_reused_at_once = open == dependency.pool && pool.freed_at == Some(record.at);
+                pool.has_queue = open > dependency.pool || is_reused_at_once;
             }
         }
     }
 
     /// Lists the pools of `node` for which calls are waiting.
-    pub fn facts(&self, node: Address, layout: &ServiceGraph, calls: &OpenCalls) -> Vec<Fact> {
+    pub fn facts(&self, node: Address, graph: &ServiceGraph, calls: &OpenCalls) -> Vec<Fact> {
+        let Some(pools) = self.overloaded.get(&node) else { return Vec::new() };
+        let Some(service) = graph.of(node) else { return Vec::new() };
         let mut facts = Vec::new();
-        let Some((pools, service)) = self.overloaded.get(&node).zip(layout.of(node)) else {
-            return facts;
-        };
         for (index, pool) in pools.iter().enumerate() {
-            let need = service.need(index);
-            let callee = Address::Node(layout.parts[service.needs[index]].first);
-            if pool.has_queue && (need.hold_connection || calls.count(node, callee) >= need.pool) {
-                let kind = ConditionKind::PoolWait { connections: need.pool };
+            let dependency = service.need(index);
+            let callee_service = &graph.parts[service.needs[index]];
+            let callee = Address::Node(callee_service.first);
+            // Check that the pool is still full, unless open calls cannot show that.
+            if pool.has_queue
+                && (dependency.hold_connection || calls.count(node, callee) >= dependency.pool)
+            {
+                let kind = ConditionKind::PoolWait { connections: dependency.pool };
                 facts.push(Fact::between(node, callee, kind));
             }
         }

@@ -1,10 +1,17 @@
 //! Detects lost or impaired quorums, and more faulty nodes than the protocol tolerates.
+//!
+//! Whenever the cluster changes, this finds the largest group of voters that one of them can reach.
+//! If that group is too small, the quorum is *lost*. Otherwise the quorum is *impaired* if it
+//! cannot be formed without a slow or faulty node, or without a slow or lossy link.
+//!
+//! A *coordinator* is either the node that runs a transaction, or, in a leaderless protocol, any
+//! node that has received a client's request.
 
 use std::collections::BTreeSet;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster_state::{Cluster, Impairment};
+use crate::causes::conditions::cluster_state::{Applied, Cluster, Electorate, Impairment};
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::lab::scenario::TimeoutReaction;
@@ -17,150 +24,221 @@ pub(super) struct Quorum {
     open: OpenStates,
 }
 
-fn too_many_faulty(cluster: &Cluster) -> Option<Fact> {
-    let (of, tolerated) = (cluster.nodes.len(), cluster.protocol.byzantine_max?);
-    let mut faulty = cluster.byzantine_nodes();
-    // In the Byzantine generals protocol a missing order counts as "retreat", so count crashed,
-    // paused and partitioned nodes as faulty too.
-    if matches!(cluster.protocol.on_silence, Some(TimeoutReaction::Retreat)) {
-        let is_silent = |node: &&Address| {
-            cluster.impairment(**node).is_some_and(|it| it < Impairment::Byzantine)
-        };
-        faulty.extend(cluster.nodes.iter().filter(is_silent));
-    }
-    let faulty = Vec::from_iter(faulty);
-    (faulty.len() > tolerated)
-        .then(|| Fact::of_cluster(ConditionKind::TooManyFaulty { faulty, total: of, tolerated }))
-}
-
-/// Lists the slow or lossy links that impair neither end, but that no quorum can do without.
-fn weak_links(
-    cluster: &Cluster,
-    (voters, needed): (&[Address], usize),
-    unavailable: &[(Impairment, Address)],
-) -> Vec<Fact> {
-    let weak = cluster.primitives().filter_map(|(_, fault, primitive)| {
-        let FaultPrimitive::Link { from, to, fate } = primitive else { return None };
-        let (from, to, is_lossy) = (from.members(), to.members(), fate.loss > Rate::NEVER);
-        let is_weak = fate.loss < Rate::ALWAYS && (is_lossy || fate.delay.is_some());
-        let crosses = |one, other| one != other && from.contains(&one) && to.contains(&other);
-        let avoids = |node: &Address| {
-            let reached = cluster.reachable_voters(*node, voters).into_iter();
-            reached.filter(|it| !crosses(*node, *it) && !crosses(*it, *node)).count() >= needed
-        };
-        (is_weak && from.len() == to.len() && !voters.iter().any(avoids)).then(|| {
-            let (from, to, unavailable) = (from.to_vec(), to.to_vec(), unavailable.to_vec());
-            let kind = ConditionKind::WeakLink { from, to, is_lossy, unavailable, needed };
-            Fact::of_cluster(kind).caused_by(Some(fault))
-        })
-    });
-    weak.collect()
-}
-
-impl Quorum {
-    fn quorum_facts(&self, cluster: &Cluster) -> Vec<Fact> {
-        let leader = cluster.leader.map_or(Address::Node(1), |(node, ..)| node);
-        let Some((voters, needed)) = cluster.quorum(leader) else { return Vec::new() };
-        let troubled = |nodes: &mut dyn Iterator<Item = &Address>| {
-            let troubled = nodes.filter_map(|node| Some((cluster.impairment(*node)?, *node)));
-            Vec::from_iter(troubled.collect::<BTreeSet<_>>())
-        };
-        let groups = voters.iter().rev().map(|node| cluster.reachable_voters(*node, &voters));
-        let (reachable, of) = (groups.max_by_key(Vec::len).unwrap_or_default(), voters.len());
-        let mut unavailable =
-            cluster.unavailable(voters.iter().copied().filter(|node| !reachable.contains(node)));
-        if reachable.len() < needed {
-            // If the transaction coordinator is the only unavailable node, do not log a lost
-            // quorum. The rule in `leadership.rs` reports that case.
-            let coordinator = cluster.leader.filter(|it| it.1 == Role::Coordinator);
-            if coordinator.is_some_and(|it| matches!(unavailable[..], [(_, node)] if node == it.0))
-            {
-                return Vec::new();
-            }
-            // If no side has a majority, the largest is as partitioned as the others.
-            let is_cut = |it: &Address| cluster.impairment(*it) == Some(Impairment::Partitioned);
-            if !reachable.is_empty()
-                && reachable.iter().chain(unavailable.iter().map(|it| &it.1)).all(is_cut)
-            {
-                unavailable.clear();
-            }
-            // Return the ongoing `Minority` conditions (a leader or coordinator that cannot reach a
-            // quorum) together with `QuorumLost`. The log treats any condition that is not returned
-            // as having ended.
-            let is_minority = |it: &&Fact| {
-                let (ConditionKind::Minority { role, reachable, .. }, Some(node)) =
-                    (&it.kind, it.node)
-                else {
-                    return false;
-                };
-                role.is_none_or(|role| cluster.role(node).is_some_and(|it| it.0 == role))
-                    && cluster.reachable_voters(node, &voters).len() == *reachable
-                    && cluster.impairment(node).is_some()
-            };
-            let lost = Fact::of_cluster(ConditionKind::QuorumLost {
-                reachable,
-                total: of,
-                needed,
-                unavailable,
-            });
-            return self.open.keys().filter(is_minority).cloned().chain([lost]).collect();
-        }
-        let mut facts = weak_links(cluster, (&voters, needed), &unavailable);
-        // `mildest` is the least severe impairment that still weakens a quorum. In BFT protocols
-        // with rotating leaders, even a gray failure (dropping only client requests) does, because
-        // a replica acts only on the requests that it has received itself.
-        let mildest =
-            if cluster.protocol.has_views { Impairment::Gray } else { Impairment::SlowLinks };
-        let impairs = |it: &(Impairment, Address)| {
-            (Impairment::Byzantine..=mildest).contains(&it.0) && reachable.contains(&it.1)
-        };
-        let all: Vec<_> = cluster.all_impairments.iter().copied().filter(impairs).collect();
-        let worst: Vec<_> = troubled(&mut reachable.iter()).into_iter().filter(impairs).collect();
-        // Report a group of impaired nodes if every quorum must include one of them. Prefer a group
-        // whose nodes all have the same impairment, so that unrelated faults stay out of the
-        // explanation.
-        let mut groups = all.chunk_by(|a, b| a.0 == b.0).chain([&worst[..]]);
-        if let Some(group) = groups.find(|group| reachable.len() - group.len() < needed) {
-            let impaired = group.to_vec();
-            unavailable.retain(|_| of - group.len() >= needed);
-            let kind = ConditionKind::ImpairedQuorum { impaired, unavailable, needed };
-            facts.push(Fact::of_cluster(kind));
-        }
-        for node in &voters {
-            let role = cluster.role(*node).map(|(role, _)| role).filter(|role| role.is_alone());
-            let reached = cluster.reachable_voters(*node, &voters).len();
-            let coordinates = role.is_some() || self.coordinators.contains(node);
-            if coordinates && (1..needed).contains(&reached) {
-                let kind = ConditionKind::Minority { role, reachable: reached, needed };
-                facts.push(Fact::at_node(*node, kind));
-            }
-        }
-        facts
-    }
-}
-
 impl Rule for Quorum {
-    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let has_changed = match (&seen.record.what, seen.record.who) {
+    fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let needs_update = match (&record.what, record.who) {
+            // Re-evaluate when a node coordinates its first request.
             (EventKind::Delivered { from: Address::Client(_), .. }, Some(node)) => {
-                seen.cluster.protocol.is_leaderless && self.coordinators.insert(node)
+                if !cluster.protocol.is_leaderless {
+                    return;
+                }
+                self.coordinators.insert(node)
             }
             // Re-evaluate the quorum when a node becomes leader or primary. Skip a new proposer: a
             // blockchain may have a different one for every block.
             (EventKind::Noted(ProtocolEvent::Role { role, .. }), _) if role.leads() => {
                 role.is_alone()
             }
-            (EventKind::Noted(ProtocolEvent::Role { .. }), node)
-                if self.open.keys().any(|fact| fact.node == node) =>
-            {
-                true
+            // A node that steps down may end its own `Minority` condition.
+            (EventKind::Noted(ProtocolEvent::Role { .. }), node) => {
+                cluster.has_changed || self.open.keys().any(|fact| fact.node == node)
             }
-            _ => seen.cluster.has_changed,
+            _ => cluster.has_changed,
         };
-        if has_changed {
-            let mut facts = self.quorum_facts(seen.cluster);
-            facts.extend(too_many_faulty(seen.cluster));
-            log.set_open_states(&mut self.open, facts, seen.record);
+        if needs_update {
+            let mut facts = self.quorum_facts(cluster);
+            facts.extend(too_many_faulty(cluster));
+            log.set_open_states(&mut self.open, facts, record);
         }
     }
+}
+
+impl Quorum {
+    fn quorum_facts(&self, cluster: &Cluster) -> Vec<Fact> {
+        let Some(connectivity) = Connectivity::of(cluster) else { return Vec::new() };
+        if connectivity.reachable.len() >= connectivity.needed {
+            let mut facts = connectivity.weak_links();
+            facts.extend(connectivity.impaired_quorum());
+            facts.extend(self.minorities(&connectivity));
+            return facts;
+        }
+
+        // The rule in `leadership.rs` reports this case.
+        if connectivity.lacks_only_coordinator() {
+            return Vec::new();
+        }
+        // Return the ongoing `Minority` conditions together with `QuorumLost`. The log treats any
+        // condition that is not returned as having ended.
+        let minorities = self.open.keys().filter(|fact| connectivity.is_still_minority(fact));
+        let mut facts: Vec<Fact> = minorities.cloned().collect();
+        facts.push(connectivity.into_lost_quorum());
+        facts
+    }
+
+    /// Lists the running leaders and coordinators that cannot reach a quorum.
+    fn minorities(&self, connectivity: &Connectivity<'_>) -> Vec<Fact> {
+        let Connectivity { cluster, needed, .. } = *connectivity;
+        let mut facts = Vec::new();
+        for &node in &connectivity.voters {
+            let role = cluster.role(node).filter(|role| role.is_alone());
+            let coordinates = role.is_some() || self.coordinators.contains(&node);
+            let reachable = connectivity.reachable_from(node).len();
+            // A stopped node reaches 0 voters, and a running one reaches at least itself.
+            if coordinates && (1..needed).contains(&reachable) {
+                facts
+                    .push(Fact::at_node(node, ConditionKind::Minority { role, reachable, needed }));
+            }
+        }
+        facts
+    }
+}
+
+/// Which voters of the leader's configuration can communicate.
+struct Connectivity<'a> {
+    cluster: &'a Cluster,
+    voters: Vec<Address>,
+    /// The size of a quorum.
+    needed: usize,
+    /// The largest group of voters that one of them can reach.
+    reachable: Vec<Address>,
+    /// The voters outside that group that are stopped or partitioned.
+    unavailable: Vec<(Impairment, Address)>,
+}
+
+impl<'a> Connectivity<'a> {
+    /// Returns `None` if the protocol has no quorums.
+    fn of(cluster: &'a Cluster) -> Option<Connectivity<'a>> {
+        // Until there is a leader, use the configuration of the first node.
+        let leader = cluster.leader.map_or(Address::Node(1), |leader| leader.node);
+        let Electorate { voters, needed } = cluster.electorate(leader)?;
+        // Reverse the order, so that the first voter's group wins a tie.
+        let groups = voters.iter().rev().map(|node| cluster.reachable_voters(*node, &voters));
+        let reachable = groups.max_by_key(Vec::len).unwrap_or_default();
+        let outside = voters.iter().copied().filter(|node| !reachable.contains(node));
+        let unavailable = cluster.unavailable(outside);
+        Some(Connectivity { cluster, voters, needed, reachable, unavailable })
+    }
+
+    fn reachable_from(&self, node: Address) -> Vec<Address> {
+        self.cluster.reachable_voters(node, &self.voters)
+    }
+
+    /// Returns whether a transaction's coordinator is the only unavailable node.
+    fn lacks_only_coordinator(&self) -> bool {
+        let [(_, node)] = self.unavailable[..] else { return false };
+        self.cluster
+            .leader
+            .is_some_and(|leader| leader.node == node && leader.role == Role::Coordinator)
+    }
+
+    /// Returns whether `fact` is a `Minority` condition that still holds.
+    fn is_still_minority(&self, fact: &Fact) -> bool {
+        let ConditionKind::Minority { role, reachable, .. } = fact.kind else { return false };
+        let Some(node) = fact.node else { return false };
+        let has_same_role = role.is_none() || self.cluster.role(node) == role;
+        has_same_role
+            && self.reachable_from(node).len() == reachable
+            && self.cluster.impairment(node).is_some()
+    }
+
+    fn into_lost_quorum(self) -> Fact {
+        let Connectivity { cluster, voters, needed, reachable, mut unavailable } = self;
+        // If no side has a majority, the largest is as partitioned as the others, so name no node.
+        let are_all_partitioned = reachable
+            .iter()
+            .chain(unavailable.iter().map(|(_, node)| node))
+            .all(|node| cluster.impairment(*node) == Some(Impairment::Partitioned));
+        if !reachable.is_empty() && are_all_partitioned {
+            unavailable.clear();
+        }
+        let total = voters.len();
+        Fact::of_cluster(ConditionKind::QuorumLost { reachable, total, needed, unavailable })
+    }
+
+    /// Lists the slow or lossy links that impair neither end, but that no quorum can do without.
+    fn weak_links(&self) -> Vec<Fact> {
+        let mut facts = Vec::new();
+        for Applied { fault, primitive } in self.cluster.primitives() {
+            let FaultPrimitive::Link { from, to, fate: link } = primitive.as_ref() else {
+                continue;
+            };
+            let from = from.members();
+            let to = to.members();
+            let is_lossy = link.loss > Rate::NEVER;
+            let is_weak = link.loss < Rate::ALWAYS && (is_lossy || link.delay.is_some());
+            // If one end is smaller, the fault impairs that end, and `impaired_quorum` covers it.
+            if is_weak && from.len() == to.len() && !self.has_quorum_without_link(from, to) {
+                let kind = ConditionKind::WeakLink {
+                    from: from.to_vec(),
+                    to: to.to_vec(),
+                    is_lossy,
+                    unavailable: self.unavailable.clone(),
+                    needed: self.needed,
+                };
+                facts.push(Fact::of_cluster(kind).caused_by(Some(*fault)));
+            }
+        }
+        facts
+    }
+
+    /// Returns whether some voter can reach a quorum without using the link between two groups.
+    fn has_quorum_without_link(&self, from: &[Address], to: &[Address]) -> bool {
+        let crosses = |sender, receiver| {
+            sender != receiver && from.contains(&sender) && to.contains(&receiver)
+        };
+        self.voters.iter().any(|&voter| {
+            let mut peers = self.reachable_from(voter);
+            peers.retain(|&peer| !crosses(voter, peer) && !crosses(peer, voter));
+            peers.len() >= self.needed
+        })
+    }
+
+    /// Finds a group of impaired nodes such that every quorum must include one of them.
+    fn impaired_quorum(&self) -> Option<Fact> {
+        let Connectivity { cluster, needed, .. } = *self;
+        let mut all_impairments = cluster.all_impairments.iter().copied().collect::<Vec<_>>();
+        all_impairments.retain(|&(impairment, node)| self.weakens_quorum(impairment, node));
+        let mut worst_impairments = cluster.impaired(self.reachable.iter().copied());
+        worst_impairments.retain(|&(impairment, node)| self.weakens_quorum(impairment, node));
+
+        // Prefer a group whose nodes all have the same impairment, so that unrelated faults stay
+        // out of the explanation.
+        let uniform_groups = all_impairments.chunk_by(|(one, _), (other, _)| one == other);
+        let mut groups = uniform_groups.chain([worst_impairments.as_slice()]);
+        // Take the first group without which too few voters are left.
+        let impaired = groups.find(|group| self.reachable.len() - group.len() < needed)?.to_vec();
+
+        // The unavailable voters matter only if a quorum could otherwise avoid the group.
+        let could_be_avoided = self.voters.len() - impaired.len() >= needed;
+        let unavailable = if could_be_avoided { self.unavailable.clone() } else { Vec::new() };
+        Some(Fact::of_cluster(ConditionKind::ImpairedQuorum { impaired, unavailable, needed }))
+    }
+
+    /// Returns whether `node` is a reachable voter whose impairment slows down or corrupts a quorum
+    /// that includes it. Impairments are ordered most severe first, and those before `Byzantine`
+    /// make a node unavailable instead.
+    fn weakens_quorum(&self, impairment: Impairment, node: Address) -> bool {
+        // A gray failure drops only client requests. It counts in BFT protocols with rotating
+        // leaders, because a replica there acts only on the requests that it has received itself.
+        let mildest =
+            if self.cluster.protocol.has_views { Impairment::Gray } else { Impairment::SlowLinks };
+        (Impairment::Byzantine..=mildest).contains(&impairment) && self.reachable.contains(&node)
+    }
+}
+
+fn too_many_faulty(cluster: &Cluster) -> Option<Fact> {
+    let tolerated = cluster.protocol.byzantine_max?;
+    let mut faulty = cluster.byzantine_nodes();
+    // In the Byzantine generals protocol a missing order counts as "retreat", so count crashed,
+    // paused and partitioned nodes as faulty too.
+    if matches!(cluster.protocol.on_silence, Some(TimeoutReaction::Retreat)) {
+        faulty.extend(cluster.nodes.iter().filter(|node| cluster.is_unavailable(**node)));
+    }
+    if faulty.len() <= tolerated {
+        return None;
+    }
+    let faulty = Vec::from_iter(faulty);
+    let total = cluster.nodes.len();
+    Some(Fact::of_cluster(ConditionKind::TooManyFaulty { faulty, total, tolerated }))
 }

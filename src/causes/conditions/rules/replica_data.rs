@@ -1,11 +1,13 @@
 //! Detects anomalies in what replicas store and serve: lost disk state, reversed timestamps,
 //! duplicate writes, and the incorrect read that exposed them.
+//!
+//! Anomalies of a single request are logged only if it is in the *focus*, that is, if it is
+//! involved in the failure that is being explained.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Rule, is_switch_off};
 use crate::causes::conditions::Observation;
-
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::lab::Scenario;
@@ -16,6 +18,7 @@ use crate::sim::client::DELETED;
 use crate::sim::kernel::faults::disk_writes::NO_ROOM;
 use crate::sim::{Address, CallId, ClientReport, EventKind, Op, Outcome, ProtocolEvent, Record};
 
+/// The name of the switch that makes replicas execute a repeated request only once.
 const IDEMPOTENCY: &str = "idempotency";
 
 #[derive(Clone, Copy, Debug)]
@@ -23,9 +26,24 @@ struct Write {
     request: Request,
     /// The highest timestamp that any node has assigned to this write.
     timestamp: Option<u64>,
-    /// The timestamp and ID of the newest write to the same key that had completed when this write
-    /// began.
-    predecessor: Option<(u64, Request)>,
+    /// The newest write to the same key that had completed when this write began.
+    predecessor: Option<CompletedWrite>,
+}
+
+/// Ordered by timestamp.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct CompletedWrite {
+    timestamp: u64,
+    request: Request,
+}
+
+/// A read that is evidence of the failure, and precedes the read that exposed it.
+#[derive(Debug)]
+struct EarlyRead {
+    read: Request,
+    /// The write whose value it returned.
+    write: Request,
+    response: Record,
 }
 
 #[derive(Debug, Default)]
@@ -35,119 +53,23 @@ pub(super) struct Replicas {
     /// All writes, keyed by the value written, which is unique within a run.
     writes: BTreeMap<u64, Write>,
     /// For each key, the completed write with the highest timestamp.
-    newest: BTreeMap<u64, (u64, Request)>,
+    newest: BTreeMap<u64, CompletedWrite>,
     /// For each request involved in the failure, the first log slot in which it was committed.
     slots: BTreeMap<Request, u64>,
-    /// The sender of the latest message that was delivered.
+    /// The sender of the latest message that was delivered. When a client reports a result, this is
+    /// the node that served it.
     responder: Option<Address>,
-    /// The write that an earlier read of the failure saw, that read, and its response.
-    early_read: Option<(Request, Request, Record)>,
+    early_read: Option<EarlyRead>,
     /// The writes of the failure that have been acknowledged.
     acknowledged: BTreeSet<Request>,
 }
 
-impl Replicas {
-    pub fn new(scenario: &Scenario) -> Replicas {
-        Replicas { deduplicates: !is_switch_off(scenario, IDEMPOTENCY), ..Replicas::default() }
-    }
-
-    fn on_timestamp(
-        &mut self,
-        seen: &Observation<'_>,
-        (value, stamp): (u64, u64),
-        log: &mut ConditionLog,
-    ) {
-        let (Some(write), Some(node)) = (self.writes.get_mut(&value), seen.record.who) else {
-            return;
-        };
-        let (request, focus) = (write.request, &seen.focus.requests);
-        let kind = match (write.timestamp, write.predecessor) {
-            (Some(known), _) if stamp <= known => return,
-            (Some(_), _) if focus.contains(&request) => {
-                Some(ConditionKind::AppliedTwice { write: request, is_restamped: true })
-            }
-            (None, Some((higher, older))) if higher > stamp && focus.contains(&request) => {
-                Some(ConditionKind::TimestampsReversed { newer: request, older })
-            }
-            _ => None,
-        };
-        write.timestamp = Some(stamp);
-        if let Some(kind) = kind {
-            log.add_event(Fact::at_node(node, kind), seen.record);
-        }
-    }
-
-    /// Only a finished write is on enough replicas for every read quorum to include one of them.
-    fn log_unfinished_write(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        if let Some((write, read, record)) = self.early_read.take()
-            && matches!(seen.cluster.protocol.quorum_rule, QuorumRule::ReadWrite { .. })
-            && seen.cluster.byzantine_nodes().is_empty()
-            && !self.acknowledged.contains(&write)
-        {
-            log.add_event(
-                Fact::of_cluster(ConditionKind::UnfinishedWrite { write, read }),
-                &record,
-            );
-        }
-    }
-
-    fn on_client_event(
-        &mut self,
-        seen: &Observation<'_>,
-        report: &ClientReport,
-        log: &mut ConditionLog,
-    ) {
-        match *report {
-            ClientReport::Called { call, op: Op::Write { key, value } } if value != DELETED => {
-                let (request, predecessor) =
-                    ((call.client, call.serial), self.newest.get(&key).copied());
-                self.writes.insert(value, Write { request, timestamp: None, predecessor });
-            }
-            ClientReport::Returned {
-                call,
-                op: Op::Write { key, value },
-                outcome: Outcome::Written,
-            } => {
-                self.acknowledged.extend(seen.focus.requests.get(&(call.client, call.serial)));
-                if let Some(Write { request, timestamp: Some(stamp), .. }) = self.writes.get(&value)
-                {
-                    let newest = self.newest.entry(key).or_insert((*stamp, *request));
-                    *newest = (*stamp, *request).max(*newest);
-                }
-            }
-            // Log only the read that exposed the violation. That read is the last record in the
-            // finding's evidence, unless the oracle only noticed a passed deadline at that record.
-            ClientReport::Returned {
-                call,
-                op: Op::Read { key },
-                outcome: Outcome::Read(value),
-            } if seen.focus.evidence.last() == Some(&seen.record.id)
-                && seen.focus.requests.contains(&(call.client, call.serial)) =>
-            {
-                let Some(from) = self.responder else { return };
-                let write = value.and_then(|value| self.writes.get(&value)).map(|it| it.request);
-                let kind =
-                    ConditionKind::BadRead { read: (call.client, call.serial), key, value, write };
-                log.add_event(Fact::at_node(from, kind), seen.record);
-                self.log_unfinished_write(seen, log);
-            }
-            ClientReport::Returned { call, outcome: Outcome::Read(Some(value)), .. }
-                if seen.focus.evidence.contains(&seen.record.id) =>
-            {
-                let read = (call.client, call.serial);
-                self.early_read =
-                    self.writes.get(&value).map(|it| (it.request, read, seen.record.clone()));
-            }
-            _ => {}
-        }
-    }
-}
-
 impl Rule for Replicas {
-    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let record = seen.record;
+    fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let record = observation.record;
         match (&record.what, record.who) {
             (EventKind::Switched { switch: IDEMPOTENCY, on }, _) => self.deduplicates = *on,
+            // A crash has lost at least one disk write.
             (EventKind::Forgot { writes: 1.. }, Some(node)) => {
                 log.add_event(Fact::at_node(node, ConditionKind::DiskLoss), record);
             }
@@ -155,29 +77,175 @@ impl Rule for Replicas {
                 log.add_event(Fact::at_node(node, ConditionKind::DiskFull), record);
             }
             (EventKind::Delivered { from, .. }, _) => self.responder = Some(*from),
-            (EventKind::Client(report), _) => self.on_client_event(seen, report, log),
-            (EventKind::Sent { detail, .. }, _) => {
-                let facts = MessageFacts::of(detail, None);
-                if let Some(version) = facts.value().zip(facts.timestamp) {
-                    self.on_timestamp(seen, version, log);
+            (EventKind::Client(report), _) => self.on_client_report(observation, report, log),
+            (EventKind::Sent { detail: message, .. }, _) => {
+                let facts = MessageFacts::of(message, None);
+                if let Some(value) = facts.value()
+                    && let Some(timestamp) = facts.timestamp
+                {
+                    self.on_timestamp(observation, value, timestamp, log);
                 }
             }
-            (EventKind::Noted(ProtocolEvent::Holds(held)), _) => {
-                self.on_timestamp(seen, (held.value, held.version.0), log);
+            // The node has stored a value. Its version is a timestamp and the node that assigned
+            // it.
+            (EventKind::Noted(ProtocolEvent::Holds(stored)), _) => {
+                let timestamp = stored.version.0;
+                self.on_timestamp(observation, stored.value, timestamp, log);
             }
+            // A log entry is committed. Its value is the key of the client's request.
             (EventKind::Noted(ProtocolEvent::Decided { slot, entry }), _) if !self.deduplicates => {
-                let request = CallId::of_key(entry.value);
-                let is_write =
-                    |it: &Request| self.writes.values().any(|write| write.request == *it);
-                if let Some(write) =
-                    request.filter(|it| seen.focus.requests.contains(it)).filter(is_write)
-                    && *self.slots.entry(write).or_insert(*slot) != *slot
-                {
-                    let kind = ConditionKind::AppliedTwice { write, is_restamped: false };
-                    log.add_event(Fact::of_cluster(kind), record);
+                if let Some(request) = CallId::of_key(entry.value) {
+                    self.on_commit(observation, request, *slot, log);
                 }
             }
             _ => {}
+        }
+    }
+}
+
+impl Replicas {
+    pub fn new(scenario: &Scenario) -> Replicas {
+        Replicas { deduplicates: !is_switch_off(scenario, IDEMPOTENCY), ..Replicas::default() }
+    }
+
+    fn on_client_report(
+        &mut self,
+        observation: &Observation<'_>,
+        report: &ClientReport,
+        log: &mut ConditionLog,
+    ) {
+        match *report {
+            ClientReport::Called { call, op: Op::Write { key, value } } if value != DELETED => {
+                let request = (call.client, call.serial);
+                let predecessor = self.newest.get(&key).copied();
+                self.writes.insert(value, Write { request, timestamp: None, predecessor });
+            }
+            ClientReport::Returned {
+                call,
+                op: Op::Write { key, value },
+                outcome: Outcome::Written,
+            } => {
+                let request = (call.client, call.serial);
+                if observation.focus.requests.contains(&request) {
+                    self.acknowledged.insert(request);
+                }
+                self.complete_write(key, value);
+            }
+            ClientReport::Returned { call, op, outcome: Outcome::Read(value) } => {
+                self.on_read(observation, (call.client, call.serial), op, value, log);
+            }
+            _ => {}
+        }
+    }
+
+    /// Makes an acknowledged write the newest of its key, unless another has a higher timestamp.
+    fn complete_write(&mut self, key: u64, value: u64) {
+        let Some(&Write { request, timestamp: Some(timestamp), .. }) = self.writes.get(&value)
+        else {
+            return;
+        };
+        let completed = CompletedWrite { timestamp, request };
+        let newest = self.newest.entry(key).or_insert(completed);
+        *newest = completed.max(*newest);
+    }
+
+    /// Handles the result of a read that is evidence of the failure. Logs the read that exposed the
+    /// violation, and remembers an earlier one for `log_unfinished_write`.
+    fn on_read(
+        &mut self,
+        observation: &Observation<'_>,
+        read: Request,
+        op: Op,
+        value: Option<u64>,
+        log: &mut ConditionLog,
+    ) {
+        let Observation { record, focus, .. } = *observation;
+        if !focus.evidence.contains(&record.id) {
+            return;
+        }
+        let write = value.and_then(|value| self.writes.get(&value)).map(|write| write.request);
+
+        // Log only the read that exposed the violation. That read is the last record in the
+        // finding's evidence, unless the oracle only noticed a passed deadline at that record.
+        let exposes_violation =
+            focus.evidence.last() == Some(&record.id) && focus.requests.contains(&read);
+        if exposes_violation && let Op::Read { key } = op {
+            let Some(server) = self.responder else { return };
+            let kind = ConditionKind::BadRead { read, key, value, write };
+            log.add_event(Fact::at_node(server, kind), record);
+            self.log_unfinished_write(observation, log);
+        } else if value.is_some() {
+            self.early_read =
+                write.map(|write| EarlyRead { read, write, response: record.clone() });
+        }
+    }
+
+    /// Logs that an earlier read saw a write that has not been acknowledged. Only a finished write
+    /// is on enough replicas for every read quorum to include one of them.
+    fn log_unfinished_write(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let cluster = observation.cluster;
+        let Some(EarlyRead { read, write, response }) = self.early_read.take() else { return };
+        if matches!(cluster.protocol.quorum_rule, QuorumRule::ReadWrite { .. })
+            && cluster.byzantine_nodes().is_empty()
+            && !self.acknowledged.contains(&write)
+        {
+            let kind = ConditionKind::UnfinishedWrite { write, read };
+            log.add_event(Fact::of_cluster(kind), &response);
+        }
+    }
+
+    /// Handles a record in which a node sends or stores `value` with `timestamp`.
+    fn on_timestamp(
+        &mut self,
+        observation: &Observation<'_>,
+        value: u64,
+        timestamp: u64,
+        log: &mut ConditionLog,
+    ) {
+        let Observation { record, focus, .. } = *observation;
+        let Some(node) = record.who else { return };
+        let Some(write) = self.writes.get_mut(&value) else { return };
+        // Replication repeats a timestamp many times. Only a higher one is news.
+        if write.timestamp.is_some_and(|highest| timestamp <= highest) {
+            return;
+        }
+        let is_restamped = write.timestamp.is_some();
+        write.timestamp = Some(timestamp);
+        if !focus.requests.contains(&write.request) {
+            return;
+        }
+
+        // A second timestamp means that a retry applied the write again. A first one is wrong if it
+        // is below that of a write which had already completed.
+        if is_restamped {
+            let kind = ConditionKind::AppliedTwice { write: write.request, is_restamped };
+            log.add_event(Fact::at_node(node, kind), record);
+        } else if let Some(older) = write.predecessor
+            && older.timestamp > timestamp
+        {
+            let kind =
+                ConditionKind::TimestampsReversed { newer: write.request, older: older.request };
+            log.add_event(Fact::at_node(node, kind), record);
+        }
+    }
+
+    /// Logs a write that is committed in a second slot of the replicated log.
+    fn on_commit(
+        &mut self,
+        observation: &Observation<'_>,
+        request: Request,
+        slot: u64,
+        log: &mut ConditionLog,
+    ) {
+        let is_write_of_failure = observation.focus.requests.contains(&request)
+            && self.writes.values().any(|write| write.request == request);
+        if !is_write_of_failure {
+            return;
+        }
+        let first_slot = *self.slots.entry(request).or_insert(slot);
+        if slot != first_slot {
+            let kind = ConditionKind::AppliedTwice { write: request, is_restamped: false };
+            log.add_event(Fact::of_cluster(kind), observation.record);
         }
     }
 }

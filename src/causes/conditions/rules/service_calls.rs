@@ -1,4 +1,16 @@
-//! Detects problems in the calls between the services of a service graph.
+//! Detects problems in the calls between the services of a service graph: slow responses, timeouts,
+//! failed calls, blocked workers, retry storms, and instances that restart or are scaled.
+//!
+//! Each service runs as one or more *instances*, which are the nodes of the simulation. An instance
+//! has a fixed number of workers, and a worker is blocked while it waits for a call of its own.
+//!
+//! Each trace record goes through three stages. `track_calls` pairs requests with responses,
+//! `observe_event` handles failures, retries and instance changes, and `PoolWaits` follows the
+//! connection pools.
+//!
+//! A caller is a client, or an instance (`is_node`). In a fact about slow, failed or timed-out
+//! calls, the callee comes first and the caller second. In one about waiting, the waiting instance
+//! comes first and its dependency second.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,10 +21,11 @@ use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::causes::trace::index::first_cause;
 use crate::lab::Scenario;
 use crate::lab::scenario::ServiceGraph;
 use crate::lab::scenario::facts::TimerPurpose;
-use crate::lab::trace_queries::in_flight_calls::{Call, OpenCalls, Response};
+use crate::lab::trace_queries::in_flight_calls::{Call, CallKey, OpenCalls, Response};
 use crate::sim::collections::SmallMap;
 use crate::sim::trace::CallLeg;
 use crate::sim::{
@@ -20,9 +33,13 @@ use crate::sim::{
     ProtocolEvent, Rate, Record,
 };
 
+/// A slow response from a healthy service is logged only if it takes more than this many times
+/// the normal latency.
+const VERY_SLOW_FACTOR: u64 = 12;
+
 #[derive(Debug)]
 pub(super) struct Services {
-    layout: ServiceGraph,
+    graph: ServiceGraph,
     calls: OpenCalls,
     /// Request rate and latency for each (caller, callee) pair of services. A service is identified
     /// by the address of its first instance.
@@ -32,16 +49,31 @@ pub(super) struct Services {
     starting: SmallMap<Address, usize>,
     /// The instances that an autoscaler has added and not yet removed.
     added: BTreeSet<Address>,
-    /// The handlers of calls that no instance took on. Retrying such a call repeats no work.
+    /// The events that callers were handling when a call failed without any instance accepting it.
+    /// Retrying such a call repeats no work.
     turned_away: BTreeSet<EventId>,
+}
+
+impl Rule for Services {
+    fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let record = observation.record;
+        let Some(node) = record.who else { return };
+        // A monitor's probes are neither users' requests nor calls between services.
+        if matches!(node, Address::Monitor(_)) {
+            return;
+        }
+        self.track_calls(observation, node, log);
+        self.observe_event(observation, node, log);
+        self.pools.observe(record, &self.graph, &self.calls);
+    }
 }
 
 impl Services {
     pub fn new(scenario: &Scenario) -> Option<Services> {
-        let layout = scenario.service_graph()?;
-        let calls = OpenCalls::new(layout.clone());
+        let graph = scenario.service_graph()?;
+        let calls = OpenCalls::new(graph.clone());
         Some(Services {
-            layout,
+            graph,
             calls,
             meters: BTreeMap::new(),
             pools: PoolWaits::default(),
@@ -51,270 +83,373 @@ impl Services {
         })
     }
 
-    /// Returns the address that identifies a node's service, which is that of its first instance. A
-    /// client's address is returned unchanged.
-    fn service_address(&self, who: Address) -> Address {
-        self.layout.of(who).map_or(who, |service| Address::Node(service.first))
+    /// Handles a request that `caller` sends, or a response that it receives.
+    fn track_calls(
+        &mut self,
+        observation: &Observation<'_>,
+        caller: Address,
+        log: &mut ConditionLog,
+    ) {
+        let record = observation.record;
+        match record.what.call_leg() {
+            Some(CallLeg::Request(callee, call_id)) => {
+                let is_health_check =
+                    callee == caller && self.graph.caller_and_dependency(caller, callee).is_none();
+                if !is_health_check {
+                    self.calls.send(CallKey { caller, id: call_id }, callee, record.at);
+                    self.count_request(observation, caller, callee, log);
+                }
+            }
+            Some(CallLeg::Response(callee, call_id)) => {
+                match self.calls.respond(CallKey { caller, id: call_id }, callee) {
+                    Some(Response { call, is_late: true }) => {
+                        self.on_late_response(observation, call, log);
+                    }
+                    Some(Response { call, is_late: false }) => {
+                        self.on_response(observation, call, log);
+                    }
+                    None => {}
+                }
+            }
+            None => {}
+        }
+    }
+
+    fn observe_event(
+        &mut self,
+        observation: &Observation<'_>,
+        node: Address,
+        log: &mut ConditionLog,
+    ) {
+        let Observation { record, cluster, .. } = *observation;
+        match record.what {
+            EventKind::Call(CallEvent::Failed { service, instance, why: reason }) => {
+                let failure = FailedCall { caller: node, service, instance, reason };
+                self.on_attempt_failed(observation, failure, log);
+            }
+            EventKind::Call(CallEvent::Skipped { service }) => {
+                let kind = ConditionKind::DependencySkipped { has_fallback: false };
+                log.add_event(Fact::between(node, service, kind), record);
+            }
+            EventKind::Call(CallEvent::FellBack { from: service, .. }) => {
+                let kind = ConditionKind::DependencySkipped { has_fallback: true };
+                log.add_event(Fact::between(node, service, kind), record);
+            }
+            EventKind::Call(CallEvent::Enqueued { .. }) => self.on_enqueued(observation, node, log),
+            // An equivocating node runs a second copy, which starts while the first one serves.
+            EventKind::Noted(ProtocolEvent::Instance(InstanceEvent::Starting))
+                if cluster.byzantine_nodes().contains(&node) => {}
+            EventKind::Noted(ProtocolEvent::Instance(event)) => {
+                self.on_instance_event(record, node, event, log);
+            }
+            EventKind::Fired { timer } if TimerPurpose::of(timer) == Some(TimerPurpose::Retry) => {
+                self.on_retry(record, node, log);
+            }
+            EventKind::Life(ProcessState::Down) => {
+                self.calls.remove_caller(node);
+                self.added.remove(&node);
+            }
+            _ => {}
+        }
+    }
+
+    /// Counts a request, and logs a rise in the rate at which one service calls the other.
+    fn count_request(
+        &mut self,
+        observation: &Observation<'_>,
+        caller: Address,
+        callee: Address,
+        log: &mut ConditionLog,
+    ) {
+        let Some(rise) = self.meter(caller, callee).count_request(observation) else { return };
+        let fact =
+            Fact::between(self.service_address(callee), self.service_address(caller), rise.kind());
+        log.add_sample(fact, observation.record, rise.since, rise.requests);
+    }
+
+    /// Handles a response that arrives after its caller has timed out. Logs it as wasted work if it
+    /// took over 1.5 times the timeout, and the callee is busy but has no fault of its own.
+    fn on_late_response(&self, observation: &Observation<'_>, call: Call, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let callee = call.callee;
+        let latency = record.at.since(call.sent);
+        let is_very_late = latency.0 > call.timeout.0 * 3 / 2;
+        let is_busy =
+            cluster.overloaded.contains(&callee) || self.calls.blocked_workers(callee).is_some();
+        if is_very_late && is_busy && cluster.impairment(callee).is_none() {
+            let fact = Fact::at_node(callee, ConditionKind::WastedWork);
+            log.add_sample(fact, record, record.at, latency.0);
+        }
+    }
+
+    /// Handles a response that arrives before its timeout. If it is much slower than before the
+    /// first fault, logs it and what the callee was waiting for.
+    fn on_response(&mut self, observation: &Observation<'_>, call: Call, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let Call { caller, callee, .. } = call;
+        let impairment = cluster.impairment(callee);
+        let latency = record.at.since(call.sent);
+        let normal_if_slow = self.meter(caller, callee).record_response(observation, latency);
+        let Some(normal) = normal_if_slow else {
+            // A queue keeps its consumers busy, so even a small slowdown costs them throughput.
+            if impairment == Some(Impairment::Slow) && self.graph.is_consumer(caller) {
+                self.log_blocked_workers(record, call, log);
+            }
+            return;
+        };
+
+        // Log the response only if the callee is impaired, a call between services is very slow, or
+        // the caller consumes a queue. Any other slow response is either ordinary tail latency or
+        // the very failure that is being explained, so it is not a cause.
+        let is_very_slow_internal_call =
+            caller.is_node() && latency.0 > normal.0 * VERY_SLOW_FACTOR;
+        if impairment.is_some() || is_very_slow_internal_call || self.graph.is_consumer(caller) {
+            let kind = ConditionKind::SlowResponses { impairment, normal };
+            log.add_sample(Fact::between(callee, caller, kind), record, call.sent, latency.0);
+            self.log_blocked_workers(record, call, log);
+        }
+        self.log_pool_waits(record, callee, log);
+        self.log_queueing(observation, callee, log);
+    }
+
+    /// Logs a failed call, and any shortage of connections or workers that may explain it.
+    fn on_attempt_failed(
+        &mut self,
+        observation: &Observation<'_>,
+        failure: FailedCall,
+        log: &mut ConditionLog,
+    ) {
+        let record = observation.record;
+        let FailedCall { caller, instance, reason, .. } = failure;
+        let is_timeout = matches!(reason, CallFailure::Timeout | CallFailure::Deadline);
+        if is_timeout || reason == CallFailure::PoolTimeout {
+            self.log_pool_waits(record, caller, log);
+        }
+
+        if let Some(callee) = instance {
+            self.log_pool_waits(record, callee, log);
+            let timed_out = if is_timeout {
+                self.calls.time_out_oldest(caller, callee, record.at)
+            } else {
+                None
+            };
+            match timed_out {
+                Some(call) => self.on_timeout(observation, call, log),
+                None => self.log_failure(observation, failure, log),
+            }
+            self.log_stuck_workers(observation, callee, log);
+        } else {
+            self.log_failure(observation, failure, log);
+        }
+
+        // Remember the calls that no instance accepted, so that `on_retry` ignores their retries.
+        let is_turned_away = reason == CallFailure::Refused || !reason.is_sent();
+        if is_turned_away && let Some(handler) = first_cause(record) {
+            self.turned_away.insert(handler);
+        }
+    }
+
+    fn on_timeout(&self, observation: &Observation<'_>, call: Call, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let Call { caller, callee, timeout, .. } = call;
+        let is_partitioned = !cluster.are_linked(caller, callee);
+        let impairment = if is_partitioned { None } else { cluster.impairment(callee) };
+        let is_healthy = impairment.is_none() && !is_partitioned;
+        let is_too_slow =
+            self.graph.of(callee).is_some_and(|service| service.often_exceeds(timeout));
+        // A client's timeout on a healthy service is only a symptom, unless the service's own work
+        // often takes longer than the timeout.
+        if caller.is_node() || !is_healthy || is_too_slow {
+            let kind = ConditionKind::Timeouts { impairment, is_partitioned, timeout };
+            log.add_event(Fact::between(callee, caller, kind), record);
+            self.log_blocked_workers(record, call, log);
+        }
+
+        // Say why the callee did not respond: it waits for a call of its own, or it has a queue.
+        if is_healthy && let Some(inner) = self.calls.blocking_call(callee, timeout, record.at) {
+            if self.uses_dependency_timeout(call) && self.uses_dependency_timeout(inner) {
+                let kind = ConditionKind::StillWaiting {
+                    caller_timeout: timeout,
+                    callee_timeout: inner.timeout,
+                };
+                log.add_event(Fact::between(callee, inner.callee, kind), record);
+            }
+        } else if caller != callee && !is_partitioned {
+            self.log_queueing(observation, callee, log);
+        }
+    }
+
+    /// Logs a failure other than the timeout of an open call.
+    fn log_failure(
+        &self,
+        observation: &Observation<'_>,
+        failure: FailedCall,
+        log: &mut ConditionLog,
+    ) {
+        let Observation { record, cluster, .. } = *observation;
+        let FailedCall { caller, service, instance, reason } = failure;
+        let callee = instance.unwrap_or(service);
+        let is_impaired = cluster.impairment(callee).is_some();
+        let has_errors =
+            self.graph.of(callee).is_some_and(|service| service.spec.error_rate > Rate::NEVER);
+        // The callee is the origin of an error only if it has a fault or an error rate of its own.
+        // Otherwise it passes on the error of a dependency.
+        let is_origin = match reason {
+            CallFailure::Error => is_impaired || has_errors,
+            CallFailure::Refused => is_impaired,
+            // Treat the callee as the origin of any other failure, except a timeout or a rejection
+            // due to overload. The overload oracle already reports such rejections.
+            CallFailure::Overloaded | CallFailure::Timeout => false,
+            _ => true,
+        };
+        let kind = ConditionKind::CallsFail { reason, is_origin };
+        log.add_event(Fact::between(callee, caller, kind), record);
+
+        // An instance that fails at once looks idle, so the load balancer may send it more calls.
+        if is_impaired && let Some(percent) = self.calls.excess_share(callee) {
+            let fact = Fact::at_node(callee, ConditionKind::AttractsTraffic);
+            log.add_sample(fact, record, record.at, percent);
+        }
+    }
+
+    /// Logs a retry if it repeats work while its service already sends far more calls than normal.
+    fn on_retry(&mut self, record: &Record, caller: Address, log: &mut ConditionLog) {
+        if let Some(handler) = first_cause(record) {
+            let was_turned_away = self.turned_away.remove(&handler);
+            if was_turned_away {
+                return;
+            }
+        }
+        let service = self.service_address(caller);
+        let is_rate_high = self.meters.iter().any(|((calling_service, _), meter)| {
+            *calling_service == service && meter.is_rate_high(record.at)
+        });
+        if is_rate_high {
+            log.add_event(Fact::at_node(caller, ConditionKind::Retries), record);
+        }
+    }
+
+    fn on_instance_event(
+        &mut self,
+        record: &Record,
+        instance: Address,
+        event: InstanceEvent,
+        log: &mut ConditionLog,
+    ) {
+        let fact = Fact::at_node(instance, ConditionKind::InstanceChange(event));
+        match event {
+            InstanceEvent::Restarted(_) => {
+                self.calls.remove_caller(instance);
+                log.add_event(fact, record);
+            }
+            InstanceEvent::Starting if !self.starting.contains_key(&instance) => {
+                if let Some(index) = log.open(fact, record, None) {
+                    self.starting.insert(instance, index);
+                }
+            }
+            InstanceEvent::Started => self.end_start_up(record, instance, log),
+            // Standby is a scale-down only for an instance that the autoscaler had added.
+            InstanceEvent::Standby => {
+                self.end_start_up(record, instance, log);
+                let was_added = self.added.remove(&instance);
+                if was_added {
+                    log.add_event(fact, record);
+                }
+            }
+            InstanceEvent::Added { .. } => {
+                self.added.insert(instance);
+                // Without the number of replicas, all additions are the same kind of condition.
+                let kind = ConditionKind::InstanceChange(InstanceEvent::Added { replicas: 0 });
+                log.add_event(Fact::at_node(instance, kind), record);
+            }
+            _ => {}
+        }
+    }
+
+    fn end_start_up(&mut self, record: &Record, instance: Address, log: &mut ConditionLog) {
+        if let Some(index) = self.starting.remove(&instance) {
+            log.close(index, record);
+        }
+    }
+
+    /// When a queue accepts a message, checks whether the workers of its consumers are stuck. A
+    /// queue's dependencies (`needs`) are its consumers, and `copies` are their instances.
+    fn on_enqueued(&self, observation: &Observation<'_>, queue: Address, log: &mut ConditionLog) {
+        let Some(service) = self.graph.of(queue) else { return };
+        for &consumer in &service.needs {
+            for instance in self.graph.parts[consumer].copies() {
+                self.log_stuck_workers(observation, instance, log);
+            }
+        }
     }
 
     /// Handles the end of a slow call. Logs worker exhaustion if all of the caller's workers were
     /// blocked, mostly on the same service.
-    fn note_blocked_workers(&self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
-        if let Some((workers, since)) = self.calls.pool_exhaustion(call, seen.record.at) {
+    fn log_blocked_workers(&self, record: &Record, call: Call, log: &mut ConditionLog) {
+        if let Some((workers, since)) = self.calls.pool_exhaustion(call, record.at) {
             let fact =
                 Fact::between(call.caller, call.callee, ConditionKind::WorkersBlocked { workers });
-            log.add_sample(fact, seen.record, since, seen.record.at.since(since).0);
+            log.add_sample(fact, record, since, record.at.since(since).0);
         }
     }
 
     /// Logs workers whose calls hang without a timeout, so that no end of a call reveals them.
-    fn note_stuck_workers(&self, seen: &Observation<'_>, node: Address, log: &mut ConditionLog) {
-        if seen.cluster.impairment(node).is_none()
-            && let Some((workers, call)) = self.calls.stuck_workers(node, seen.record.at)
+    fn log_stuck_workers(
+        &self,
+        observation: &Observation<'_>,
+        node: Address,
+        log: &mut ConditionLog,
+    ) {
+        let Observation { record, cluster, .. } = *observation;
+        if cluster.impairment(node).is_none()
+            && let Some((workers, call)) = self.calls.stuck_workers(node, record.at)
         {
             let fact = Fact::between(node, call.callee, ConditionKind::WorkersBlocked { workers });
-            log.add_sample(fact, seen.record, call.sent, seen.record.at.since(call.sent).0);
+            log.add_sample(fact, record, call.sent, record.at.since(call.sent).0);
         }
     }
 
-    fn on_response(&mut self, seen: &Observation<'_>, response: Response, log: &mut ConditionLog) {
-        let (record, call @ Call { caller, callee, .. }) = (seen.record, response.call);
-        let (impairment, latency) = (seen.cluster.impairment(callee), record.at.since(call.sent));
-        if response.is_late {
-            let is_busy = seen.cluster.overloaded.contains(&callee)
-                || self.calls.blocked_workers(callee).is_some();
-            if impairment.is_none() && is_busy && latency.0 > call.timeout.0 * 3 / 2 {
-                log.add_sample(
-                    Fact::at_node(callee, ConditionKind::WastedWork),
-                    record,
-                    record.at,
-                    latency.0,
-                );
-            }
-            return;
-        }
-        let path = (self.service_address(caller), self.service_address(callee));
-        let Some(normal) = self.meters.entry(path).or_default().record_response(seen, latency)
-        else {
-            // A queue keeps its consumers busy, so even a small slowdown costs them throughput.
-            if impairment == Some(Impairment::Slow) && self.layout.is_consumer(caller) {
-                self.note_blocked_workers(seen, call, log);
-            }
-            return;
-        };
-        // Log a slow response only if the callee is impaired, or if a call between services took
-        // over 12 times the normal latency. Any other slow response is either ordinary tail latency
-        // or the very failure that is being explained, so it is not a cause.
-        if caller.is_node() && latency.0 > normal.0 * 12
-            || self.layout.is_consumer(caller)
-            || impairment.is_some()
-        {
-            let fact =
-                Fact::between(callee, caller, ConditionKind::SlowResponses { impairment, normal });
-            log.add_sample(fact, record, call.sent, latency.0);
-            self.note_blocked_workers(seen, call, log);
-        }
-        self.note_pool_waits(record, callee, log);
-        self.note_queue(seen, callee, log);
-    }
-
-    fn note_queue(&self, seen: &Observation<'_>, node: Address, log: &mut ConditionLog) {
-        let is_working = matches!(seen.cluster.impairment(node), None | Some(Impairment::Slow));
+    fn log_queueing(&self, observation: &Observation<'_>, node: Address, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *observation;
+        let is_working = matches!(cluster.impairment(node), None | Some(Impairment::Slow));
         if is_working && self.calls.queues_for_own_work(node) {
-            log.add_event(Fact::at_node(node, ConditionKind::Queueing), seen.record);
+            log.add_event(Fact::at_node(node, ConditionKind::Queueing), record);
+        }
+    }
+
+    /// Logs the exhausted pools of an instance, at a record that shows harm to one of its requests.
+    fn log_pool_waits(&self, record: &Record, node: Address, log: &mut ConditionLog) {
+        for fact in self.pools.facts(node, &self.graph, &self.calls) {
+            log.add_event(fact, record);
         }
     }
 
     /// Returns whether a call is limited by its dependency's timeout, and not by a deadline, a
     /// probe's timeout or a queue's visibility timeout.
-    fn has_own_timeout(&self, call: Call) -> bool {
-        let dependency = self.layout.dependency(call.caller, call.callee);
+    fn uses_dependency_timeout(&self, call: Call) -> bool {
+        let dependency = self.graph.caller_and_dependency(call.caller, call.callee);
         dependency.is_some_and(|(service, index)| service.need(index).timeout == call.timeout)
     }
 
-    fn on_timeout(&mut self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
-        let Call { caller, callee, timeout, .. } = call;
-        let is_cut = !seen.cluster.are_linked(caller, callee);
-        let impairment = seen.cluster.impairment(callee).filter(|_| !is_cut);
-        let is_healthy = impairment.is_none() && !is_cut;
-        let is_too_slow = self.layout.of(callee).is_some_and(|it| it.often_exceeds(timeout));
-        if caller.is_node() || !is_healthy || is_too_slow {
-            let kind = ConditionKind::Timeouts { impairment, is_cut, timeout };
-            log.add_event(Fact::between(callee, caller, kind), seen.record);
-            self.note_blocked_workers(seen, call, log);
-        }
-        if let Some(inner) =
-            self.calls.blocking_call(callee, timeout, seen.record.at).filter(|_| is_healthy)
-        {
-            if self.has_own_timeout(call) && self.has_own_timeout(inner) {
-                let kind = ConditionKind::StillWaiting {
-                    caller_timeout: timeout,
-                    callee_timeout: inner.timeout,
-                };
-                log.add_event(Fact::between(callee, inner.callee, kind), seen.record);
-            }
-        } else if caller != callee && !is_cut {
-            self.note_queue(seen, callee, log);
-        }
+    /// Returns the meter for calls from the service of `caller` to that of `callee`.
+    fn meter(&mut self, caller: Address, callee: Address) -> &mut TrafficMeter {
+        let services = (self.service_address(caller), self.service_address(callee));
+        self.meters.entry(services).or_default()
     }
 
-    /// Handles the failure of an attempt, which was sent to `instance` if there is one.
-    fn on_attempt_failed(
-        &mut self,
-        seen: &Observation<'_>,
-        (caller, service): (Address, Address),
-        instance: Option<Address>,
-        why: CallFailure,
-        log: &mut ConditionLog,
-    ) {
-        let is_timeout = matches!(why, CallFailure::Timeout | CallFailure::Deadline);
-        if is_timeout || why == CallFailure::PoolTimeout {
-            self.note_pool_waits(seen.record, caller, log);
-        }
-        if let Some(callee) = instance {
-            self.note_pool_waits(seen.record, callee, log);
-            if is_timeout
-                && let Some(call) = self.calls.time_out_oldest(caller, callee, seen.record.at)
-            {
-                return self.on_timeout(seen, call, log);
-            }
-        }
-        self.on_call_failed(seen, (caller, instance.unwrap_or(service)), why, log);
-    }
-
-    fn on_call_failed(
-        &self,
-        seen: &Observation<'_>,
-        (caller, callee): (Address, Address),
-        why: CallFailure,
-        log: &mut ConditionLog,
-    ) {
-        let (record, impairment) = (seen.record, seen.cluster.impairment(callee));
-        let has_errors = self.layout.of(callee).is_some_and(|it| it.spec.error_rate > Rate::NEVER);
-        let is_origin = match why {
-            CallFailure::Error => impairment.is_some() || has_errors,
-            CallFailure::Refused => impairment.is_some(),
-            // Treat the callee as the origin of any other failure, except a timeout or a rejection
-            // due to overload. The overload oracle already reports such rejections.
-            why => ![CallFailure::Overloaded, CallFailure::Timeout].contains(&why),
-        };
-        log.add_event(
-            Fact::between(callee, caller, ConditionKind::CallsFail { reason: why, is_origin }),
-            record,
-        );
-        if let Some(percent) = self.calls.excess_share(callee).filter(|_| impairment.is_some()) {
-            log.add_sample(
-                Fact::at_node(callee, ConditionKind::AttractsTraffic),
-                record,
-                record.at,
-                percent,
-            );
-        }
-    }
-
-    fn on_instance_event(&mut self, record: &Record, event: InstanceEvent, log: &mut ConditionLog) {
-        let Some(who) = record.who else { return };
-        let fact = |event| Fact::at_node(who, ConditionKind::InstanceChange(event));
-        match event {
-            InstanceEvent::Restarted(_) => {
-                self.calls.remove_caller(who);
-                log.add_event(fact(event), record);
-            }
-            InstanceEvent::Starting if !self.starting.contains_key(&who) => {
-                self.starting.extend(log.open(fact(event), record, None).map(|it| (who, it)));
-            }
-            InstanceEvent::Started | InstanceEvent::Standby => {
-                self.starting.remove(&who).into_iter().for_each(|it| log.close(it, record));
-                if event == InstanceEvent::Standby && self.added.remove(&who) {
-                    log.add_event(fact(event), record);
-                }
-            }
-            InstanceEvent::Added { .. } => {
-                self.added.insert(who);
-                log.add_event(fact(InstanceEvent::Added { replicas: 0 }), record);
-            }
-            _ => {}
-        }
-    }
-
-    /// Logs the exhausted pools of an instance, at a record that shows harm to one of its requests.
-    fn note_pool_waits(&self, record: &Record, node: Address, log: &mut ConditionLog) {
-        for fact in self.pools.facts(node, &self.layout, &self.calls) {
-            log.add_event(fact, record);
-        }
-    }
-
-    fn on_enqueued(&self, seen: &Observation<'_>, queue: Address, log: &mut ConditionLog) {
-        let consumers = self.layout.of(queue).into_iter().flat_map(|it| &it.needs);
-        for node in consumers.flat_map(|it| self.layout.parts[*it].copies()) {
-            self.note_stuck_workers(seen, node, log);
-        }
+    /// Returns the address that identifies a node's service, which is that of its first instance. A
+    /// client's address is returned unchanged.
+    fn service_address(&self, node: Address) -> Address {
+        self.graph.of(node).map_or(node, |service| Address::Node(service.first))
     }
 }
 
-impl Rule for Services {
-    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let record = seen.record;
-        // A monitor's probes are neither users' requests nor calls between services.
-        let Some(who) = record.who.filter(|who| !matches!(who, Address::Monitor(_))) else {
-            return;
-        };
-        match record.what.call_leg() {
-            // This is the request of a health check.
-            Some(CallLeg::Request(to, _))
-                if to == who && self.layout.dependency(who, to).is_none() => {}
-            Some(CallLeg::Request(to, call)) => {
-                self.calls.send((who, call), to, record.at);
-                let path = (self.service_address(who), self.service_address(to));
-                if let Some(rise) = self.meters.entry(path).or_default().count_request(seen) {
-                    rise.log(Some(path), record, log);
-                }
-            }
-            Some(CallLeg::Response(from, call)) => {
-                if let Some(response) = self.calls.respond((who, call), from) {
-                    self.on_response(seen, response, log);
-                }
-            }
-            None => {}
-        }
-        match record.what {
-            EventKind::Call(CallEvent::Failed { service, instance, why }) => {
-                self.on_attempt_failed(seen, (who, service), instance, why, log);
-                instance.inspect(|it| self.note_stuck_workers(seen, *it, log));
-                if why == CallFailure::Refused || !why.is_sent() {
-                    self.turned_away.extend(record.because.first().map(|it| it.id()));
-                }
-            }
-            EventKind::Call(
-                event
-                @ (CallEvent::Skipped { service } | CallEvent::FellBack { from: service, .. }),
-            ) => {
-                let has_fallback = matches!(event, CallEvent::FellBack { .. });
-                let kind = ConditionKind::DependencySkipped { has_fallback };
-                log.add_event(Fact::between(who, service, kind), record);
-            }
-            EventKind::Call(CallEvent::Enqueued { .. }) => self.on_enqueued(seen, who, log),
-            // An equivocating node runs a second copy, which starts while the first one serves.
-            EventKind::Noted(ProtocolEvent::Instance(InstanceEvent::Starting))
-                if seen.cluster.byzantine_nodes().contains(&who) => {}
-            EventKind::Noted(ProtocolEvent::Instance(it)) => {
-                self.on_instance_event(record, it, log);
-            }
-            EventKind::Fired { timer } if TimerPurpose::of(timer) == Some(TimerPurpose::Retry) => {
-                let armed = record.because.first().map(|it| it.id());
-                let is_repeat = !armed.is_some_and(|it| self.turned_away.remove(&it));
-                let mut own =
-                    self.meters.iter().filter(|(path, _)| path.0 == self.service_address(who));
-                if is_repeat && own.any(|(_, meter)| meter.is_rate_high(record.at)) {
-                    log.add_event(Fact::at_node(who, ConditionKind::Retries), record);
-                }
-            }
-            EventKind::Life(ProcessState::Down) => {
-                self.calls.remove_caller(who);
-                self.added.remove(&who);
-            }
-            _ => {}
-        }
-        self.pools.observe(record, &self.layout, &self.calls);
-    }
+/// A failed attempt to call a service.
+#[derive(Clone, Copy)]
+struct FailedCall {
+    caller: Address,
+    service: Address,
+    /// The instance to which the attempt was sent, if it was sent.
+    instance: Option<Address>,
+    reason: CallFailure,
 }

@@ -93,7 +93,7 @@ fn a_delay_is_measured_on_the_slow_link_only() {
     let conditions = logged(messages::Messages::new, "protocol: Pbft(), nodes: 4", fault);
     assert!(!conditions.is_empty());
     for condition in conditions {
-        let (fact, peak) = (&condition.fact, condition.events().iter().map(|it| it.size).max());
+        let (fact, peak) = (&condition.fact, condition.events().iter().map(|it| it.detail).max());
         assert_eq!((fact.node, fact.peer), (Some(Address::Node(1)), Some(Address::Node(2))));
         assert!(peak.is_some_and(|peak| (80_000..100_000).contains(&peak)), "{peak:?}");
     }

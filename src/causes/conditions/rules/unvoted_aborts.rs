@@ -1,4 +1,9 @@
-//! Detects that the abort being explained was decided by a participant that had not voted.
+//! Detects that a transaction was aborted by a participant that had not voted on it.
+//!
+//! This rule applies only if the failure being explained (the *focus*) is that abort.
+//!
+//! In a commit protocol, a participant that is asked about a transaction before it has voted aborts
+//! it. The rule logs who asked.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,14 +17,14 @@ use crate::sim::{Address, EventKind, ProtocolEvent};
 #[derive(Debug, Default)]
 pub(super) struct UnvotedAborts {
     /// The coordinator of the transaction, and the participants that have voted on it.
-    involved: BTreeSet<Address>,
+    coordinator_and_voters: BTreeSet<Address>,
     /// For each node, the sender of its first message about the transaction.
     asked_by: BTreeMap<Address, Address>,
 }
 
 impl Rule for UnvotedAborts {
-    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
-        let Observation { record, focus, .. } = *seen;
+    fn observe(&mut self, observation: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, focus, .. } = *observation;
         if !focus.is_abort {
             return;
         }
@@ -35,13 +40,17 @@ impl Rule for UnvotedAborts {
                 ProtocolEvent::TransactionBegan { transaction, .. }
                 | ProtocolEvent::TransactionVoted { transaction, .. },
             ) if (transaction.client, transaction.serial) == request => {
-                self.involved.insert(node);
+                self.coordinator_and_voters.insert(node);
             }
-            // A crash may have come between the Prepare and the vote.
+            // The node has restarted. Its crash may have come between the Prepare and its vote, so
+            // forget who asked it before the crash.
             EventKind::Booted => {
                 self.asked_by.remove(&node);
             }
-            _ if focus.evidence.contains(&record.id) && !self.involved.contains(&node) => {
+            // This record is evidence of the abort, at a node that neither coordinated nor voted.
+            _ if focus.evidence.contains(&record.id)
+                && !self.coordinator_and_voters.contains(&node) =>
+            {
                 if let Some(peer) = self.asked_by.get(&node) {
                     let kind = ConditionKind::AbortsUnvoted(request);
                     log.add_event(Fact::between(node, *peer, kind), record);

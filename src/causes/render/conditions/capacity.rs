@@ -1,4 +1,5 @@
-//! The sentence that compares the load on a node with its capacity.
+//! The sentence that compares the load on a node with its capacity, as in `n1 gets about 500
+//! requests a second, but can handle only about 200`.
 
 use std::collections::BTreeMap;
 
@@ -11,39 +12,105 @@ use crate::sim::Address;
 
 pub(super) const SENTENCES: &[SentenceWriter] = &[capacity_sentence];
 
-/// Rounds a measured rate to two significant digits.
-fn rounded(rate: u64) -> String {
-    let unit = 10_u64.pow(rate.max(10).ilog10() - 1);
-    english::thousands((rate + unit / 2) / unit * unit)
+/// The measurements that the sentence describes.
+struct Overload {
+    /// The node that they are from, or `None` if they are from all nodes.
+    node: Option<Address>,
+    /// The rates in each second of the overload.
+    seconds: Vec<Rates>,
 }
 
-fn total(seconds: &[Rates], of: fn(&Rates) -> u32) -> u64 {
-    seconds.iter().map(|it| u64::from(of(it))).sum()
+/// The range and mean of a rate over some seconds.
+struct Spread {
+    least: u64,
+    most: u64,
+    mean: u64,
 }
 
-/// Returns the seconds that the sentence describes. They are those of all nodes if these were
-/// overloaded alike, and otherwise those of the one that fell furthest behind.
-fn representative(nodes: &BTreeMap<Address, Vec<Rates>>) -> Option<(Option<Address>, Vec<Rates>)> {
-    let arrived = |seconds: &[Rates]| total(seconds, |it| it.arrived);
-    let node = most_overloaded(nodes)?;
-    let worst = nodes.get(&node)?;
-    let is_alike = |other: &Vec<Rates>| {
-        arrived(other).abs_diff(arrived(worst)) * 5 <= arrived(worst)
-            && other.len().abs_diff(worst.len()) * 5 <= worst.len()
+impl Spread {
+    fn of(seconds: &[Rates], rate: fn(&Rates) -> u32) -> Option<Spread> {
+        let least = seconds.iter().map(rate).min()?.into();
+        let most = seconds.iter().map(rate).max()?.into();
+        Some(Spread { least, most, mean: total(seconds, rate) / seconds.len() as u64 })
+    }
+}
+
+fn capacity_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Option<String> {
+    let ConditionKind::OverCapacity { bottleneck, unavailable } = &context.fact.kind else {
+        return None;
     };
-    Some(if nodes.values().all(is_alike) {
-        (None, nodes.values().flatten().copied().collect())
+    let overloads = context.step.overloads();
+    let Overload { node, seconds } = representative(&overloads)?;
+    let arrived = Spread::of(&seconds, |rates| rates.arrived)?;
+    let handled = Spread::of(&seconds, |rates| rates.handled)?;
+
+    // Name the only overloaded node, the worst of several, or all of them if they are alike.
+    let subject = match node {
+        _ if overloads.len() == 1 => context.all_nodes.clone(),
+        Some(node) => narrator.format_nodes([node]),
+        // Several nodes share one name if they are a whole service.
+        None if context.node_count == 1 => format!("each instance of {}", context.all_nodes),
+        None => format!("each of {}", context.all_nodes),
+    };
+    let load = describe_load(&arrived, handled.mean, *bottleneck);
+    let unit = match bottleneck {
+        Bottleneck::Messages | Bottleneck::Consumers => "messages",
+        Bottleneck::Requests | Bottleneck::Dependency => "requests",
+    };
+    let capacity = match (handled.mean, bottleneck) {
+        (0, Bottleneck::Consumers) => "its consumers finish hardly any".to_owned(),
+        (rate, Bottleneck::Consumers) => {
+            format!("its consumers finish only about {}", rounded(rate))
+        }
+        (0, _) => "completes hardly any".to_owned(),
+        (rate, Bottleneck::Dependency) => format!("completes only about {}", rounded(rate)),
+        _ => format!("can handle only {}", describe_handled(&seconds)?),
+    };
+    let meanwhile = while_unavailable(narrator, unavailable);
+    Some(format!("{meanwhile}{subject} gets {load} {unit} a second, but {capacity}"))
+}
+
+/// Chooses the measurements of all nodes if these were overloaded alike, and otherwise those of the
+/// one that fell furthest behind.
+fn representative(overloads: &BTreeMap<Address, Vec<Rates>>) -> Option<Overload> {
+    let worst_node = most_overloaded(overloads)?;
+    let worst = overloads.get(&worst_node)?;
+    let worst_load = total(worst, |rates| rates.arrived);
+    // Nodes are alike if their total loads, and the durations of their overloads, are within 20%.
+    let are_alike = overloads.values().all(|seconds| {
+        total(seconds, |rates| rates.arrived).abs_diff(worst_load) * 5 <= worst_load
+            && seconds.len().abs_diff(worst.len()) * 5 <= worst.len()
+    });
+    Some(if are_alike {
+        Overload { node: None, seconds: overloads.values().flatten().copied().collect() }
     } else {
-        (Some(node), worst.clone())
+        Overload { node: Some(worst_node), seconds: worst.clone() }
     })
 }
 
-/// Gives the mean, unless a second in the chart below the sentence would be well above it.
+/// Gives the mean rate of arrivals if that is steady, and otherwise its range.
+fn describe_load(arrived: &Spread, mean_handled: u64, bottleneck: Bottleneck) -> String {
+    let Spread { least, most, mean } = *arrived;
+    // The rate is steady if its maximum is at most 1.5 times its minimum.
+    let is_steady = most * 2 <= least * 3;
+    // A queue absorbs random variation of up to three standard deviations (3√mean) on either side.
+    // That is a range of 6√mean, which is compared here in squares.
+    let is_absorbed = bottleneck == Bottleneck::Consumers && (most - least).pow(2) <= 36 * mean;
+    if is_steady || is_absorbed {
+        format!("about {}", rounded(mean))
+    } else if least * 10 <= mean_handled * 11 {
+        // The lowest load is at most 10% above the capacity. Leave it out, because it would seem to
+        // contradict the claim that the node is overloaded.
+        format!("up to {}", rounded(most))
+    } else {
+        format!("{} to {}", rounded(least), rounded(most))
+    }
+}
+
+/// Gives the mean rate of handled requests. Gives the range instead if some second is over 15%
+/// above the mean, because the chart below the sentence would contradict "only about" the mean.
 fn describe_handled(seconds: &[Rates]) -> Option<String> {
-    let handled = seconds.iter().map(|rates| u64::from(rates.handled));
-    let least = handled.clone().min()?;
-    let most = handled.max()?;
-    let mean = total(seconds, |rates| rates.handled) / seconds.len() as u64;
+    let Spread { least, most, mean } = Spread::of(seconds, |rates| rates.handled)?;
     Some(if most * 100 > mean * 115 {
         format!("{} to {}", rounded(least), rounded(most))
     } else {
@@ -51,49 +118,14 @@ fn describe_handled(seconds: &[Rates]) -> Option<String> {
     })
 }
 
-fn capacity_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
-    let ConditionKind::OverCapacity { bottleneck, unavailable } = &it.fact.kind else {
-        return None;
-    };
-    let nodes = it.step.overloads();
-    let (node, seconds) = representative(&nodes)?;
-    let mean = |of: fn(&Rates) -> u32| total(&seconds, of) / seconds.len() as u64;
-    let arrivals = seconds.iter().map(|it| u64::from(it.arrived));
-    let (least, most) = (arrivals.clone().min()?, arrivals.max()?);
-    // A queue absorbs the random variation of its arrivals, which is up to three standard deviations.
-    let is_absorbed =
-        *bottleneck == Bottleneck::Consumers && (most - least).pow(2) <= 36 * mean(|it| it.arrived);
-    let load = match () {
-        () if most * 2 <= least * 3 || is_absorbed => {
-            format!("about {}", rounded(mean(|it| it.arrived)))
-        }
-        // A range that began at the mean capacity would seem to contradict the sentence.
-        () if least * 10 <= mean(|it| it.handled) * 11 => format!("up to {}", rounded(most)),
-        () => format!("{} to {}", rounded(least), rounded(most)),
-    };
-    let who = match node {
-        _ if nodes.len() == 1 => it.all_nodes.clone(),
-        Some(node) => narrator.format_nodes([node]),
-        None if it.node_count == 1 => format!("each instance of {}", it.all_nodes),
-        None => format!("each of {}", it.all_nodes),
-    };
-    let work = if matches!(bottleneck, Bottleneck::Messages | Bottleneck::Consumers) {
-        "messages"
-    } else {
-        "requests"
-    };
-    let handled = describe_handled(&seconds)?;
-    let capacity = match (mean(|it| it.handled), bottleneck) {
-        (0, Bottleneck::Consumers) => "its consumers finish hardly any".to_owned(),
-        (rate, Bottleneck::Consumers) => {
-            format!("its consumers finish only about {}", rounded(rate))
-        }
-        (0, _) => "completes hardly any".to_owned(),
-        (rate, Bottleneck::Dependency) => format!("completes only about {}", rounded(rate)),
-        _ => format!("can handle only {handled}"),
-    };
-    let meanwhile = while_unavailable(narrator, unavailable);
-    Some(format!("{meanwhile}{who} gets {load} {work} a second, but {capacity}"))
+fn total(seconds: &[Rates], rate: fn(&Rates) -> u32) -> u64 {
+    seconds.iter().map(|rates| u64::from(rate(rates))).sum()
+}
+
+/// Rounds a measured rate to two significant digits.
+fn rounded(rate: u64) -> String {
+    let unit = 10_u64.pow(rate.max(10).ilog10() - 1);
+    english::thousands((rate + unit / 2) / unit * unit)
 }
 
 #[cfg(test)]
@@ -116,7 +148,7 @@ mod tests {
             let seconds =
                 |load: &[u32]| load.iter().map(|&arrived| Rates { arrived, handled: 96 }).collect();
             let nodes = (1..).map(Address::Node).zip(loads.map(seconds));
-            representative(&nodes.take(2).collect()).expect("two nodes").0
+            representative(&nodes.take(2).collect()).expect("two nodes").node
         };
         assert_eq!(named([&[200, 210], &[190, 205]]), None);
         assert_eq!(named([&[130, 120], &[300, 350]]), Some(Address::Node(2)));

@@ -1,18 +1,35 @@
 //! Sentences that describe problems with disks, clocks, stored values and transactions in a
 //! failure's explanation.
+//!
+//! Each function in `SENTENCES` handles some kinds of condition, and returns `None` for the others.
+//! In its context, `node` and `peer` name the nodes of the step's main condition (its `fact`), and
+//! `all_nodes` names the nodes of all of the step's conditions.
 
-use super::{Narrator, SentenceContext, SentenceWriter, inflect};
+use super::{Narrator, SentenceContext, SentenceWriter};
 use crate::causes::conditions::condition_kind::ConditionKind;
+use crate::english::agree;
 use crate::lab::text::decisions;
 use crate::lab::text::fault_descriptions::remark;
 use crate::sim::event_and_timer_text::note_text;
 
-pub(super) const SENTENCES: &[SentenceWriter] = &[storage_sentence];
+pub(super) const SENTENCES: &[SentenceWriter] =
+    &[disk_sentence, clock_sentence, value_sentence, protocol_sentence];
 
+fn disk_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Option<String> {
+    match context.fact.kind {
+        ConditionKind::DiskLoss => {
+            Some(format!("the crash makes {} lose writes", context.all_nodes))
+        }
+        ConditionKind::DiskFull => Some(full_disk_sentence(narrator, context)),
+        _ => None,
+    }
+}
+
+/// Says which nodes a full disk crashes, and which of them crash again after a restart.
 fn full_disk_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> String {
     let crash = format!("a write to a full disk crashes {}", context.all_nodes);
     let looping = context.step.recurring_nodes();
-    let restart = inflect(looping.len(), "it restarts", "they restart");
+    let restart = agree(looping.len(), "it restarts", "they restart");
     match looping.len() {
         0 => crash,
         count if count == context.node_count => {
@@ -25,42 +42,42 @@ fn full_disk_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Str
     }
 }
 
-fn storage_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<String> {
-    let (SentenceContext { node, all_nodes, fact, .. }, values) = (it, &narrator.values);
-    Some(match &fact.kind {
-        ConditionKind::DiskLoss => format!("the crash makes {all_nodes} lose writes"),
-        ConditionKind::DiskFull => full_disk_sentence(narrator, it),
+fn clock_sentence(_: &Narrator, context: &SentenceContext<'_>) -> Option<String> {
+    let SentenceContext { node, all_nodes, .. } = context;
+    let clocks = context.agree("clock", "clocks");
+    Some(match context.fact.kind {
         ConditionKind::ClockDrift(drift_ppm) => {
-            let pace = if *drift_ppm < 0 { "slow" } else { "fast" };
-            format!(
-                "the {} of {all_nodes} {} {pace}",
-                it.verb("clock", "clocks"),
-                it.verb("runs", "run")
-            )
+            let pace = if drift_ppm < 0 { "slow" } else { "fast" };
+            format!("the {clocks} of {all_nodes} {} {pace}", context.agree("runs", "run"))
         }
         ConditionKind::ClockJump(step_us) => {
-            let way = if *step_us < 0 { "back" } else { "ahead" };
-            let (clocks, jump) =
-                (inflect(it.node_count, "clock", "clocks"), it.verb("jumps", "jump"));
-
-            format!("the {clocks} of {all_nodes} {jump} {way}")
+            let direction = if step_us < 0 { "back" } else { "ahead" };
+            format!("the {clocks} of {all_nodes} {} {direction}", context.agree("jumps", "jump"))
         }
         ConditionKind::LeaseOverrun => {
             format!("the lease has ended, but by its own clock {node} still holds it")
         }
-        ConditionKind::BadRead { read, value, write, .. } => {
-            let what = match (value, write) {
+        _ => return None,
+    })
+}
+
+/// Describes a read that returns a wrong value, or a write that takes effect at the wrong time.
+fn value_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Option<String> {
+    let node = &context.node;
+    let values = &narrator.values;
+    Some(match &context.fact.kind {
+        ConditionKind::BadRead { read: (client, _), value, write, .. } => {
+            let result = match (value, write) {
                 (None, _) => "no value".to_owned(),
                 (Some(_), None) => "a value that no client wrote".to_owned(),
                 (Some(value), Some(_)) => values.name(*value),
             };
-            format!("{node} answers the read of {} with {what}", read.0)
+            format!("{node} answers the read of {client} with {result}")
         }
-        ConditionKind::UnfinishedWrite { write, read } => {
+        ConditionKind::UnfinishedWrite { write, read: (client, _) } => {
             format!(
-                "{} is unfinished, but {} already reads its value",
-                values.request(*write),
-                read.0
+                "{} is unfinished, but {client} already reads its value",
+                values.request(*write)
             )
         }
         ConditionKind::TimestampsReversed { newer, .. } => format!(
@@ -68,15 +85,25 @@ fn storage_sentence(narrator: &Narrator, it: &SentenceContext<'_>) -> Option<Str
             values.request(*newer)
         ),
         ConditionKind::AppliedTwice { write, is_restamped } => {
-            let how = if *is_restamped { "gets a newer timestamp" } else { "is committed again" };
-            format!("{} arrives twice and {how}", values.request(*write))
+            let effect =
+                if *is_restamped { "gets a newer timestamp" } else { "is committed again" };
+            format!("{} arrives twice and {effect}", values.request(*write))
         }
+        _ => return None,
+    })
+}
+
+/// Describes a transaction's outcome, or another decision or event that a protocol has recorded.
+fn protocol_sentence(narrator: &Narrator, context: &SentenceContext<'_>) -> Option<String> {
+    let SentenceContext { node, peer, fact, .. } = context;
+    let values = &narrator.values;
+    Some(match &fact.kind {
         ConditionKind::TransactionOutcome { transaction, commit } => {
-            let does = if *commit { "commits" } else { "aborts" };
-            format!("{node} {does} {}", values.request(*transaction))
+            let verb = if *commit { "commits" } else { "aborts" };
+            format!("{node} {verb} {}", values.request(*transaction))
         }
         ConditionKind::AbortsUnvoted(_) => {
-            format!("{node} has not voted yet, so it aborts and tells {}", it.peer)
+            format!("{node} has not voted yet, so it aborts and tells {peer}")
         }
         ConditionKind::Decided { kind, .. } => {
             decisions::sentence(fact.node?, *kind, narrator.terms, values)

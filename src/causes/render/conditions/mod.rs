@@ -1,5 +1,12 @@
 //! Renders abnormal conditions, such as a lost quorum, as English: a display name for each kind,
 //! and a sentence for each step of an explanation.
+//!
+//! An error is identified by a string ID, which is its `Finding::property`. The IDs appear in JSON
+//! output and cannot change, so `error_name` maps them to the names that users see.
+//!
+//! A `Condition` is one logged problem, and its `Fact` gives its kind and nodes. A `Step` groups
+//! the conditions that share a sentence. `Narrator::sentence` offers a step to the sentence writers
+//! of the submodules in turn, and uses the first that handles its kind.
 
 mod attempts;
 mod capacity;
@@ -12,15 +19,16 @@ use crate::causes::conditions::condition_kind::ConditionKind;
 use crate::causes::conditions::condition_log::Fact;
 use crate::causes::conditions::ending::{Counted, Ending};
 use crate::causes::conditions::step::Step;
-use crate::english;
+use crate::english::{self, agree};
 use crate::lab::Scenario;
 use crate::lab::scenario::{Characteristics, QuorumRule, ServiceGraph, TimeoutReaction};
 use crate::lab::text::service_explanations::Edge;
 use crate::lab::text::values::ValueNames;
+use crate::mechanisms::rules::MATCHING_REPLIES;
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Severity, Subject, display_names};
 use crate::sim::event_and_timer_text::note_text;
-use crate::sim::{Address, DecisionKind, Terminology};
+use crate::sim::{Address, DecisionKind, MessageKind, Terminology};
 
 /// Maximum number of nodes listed by name. The rest are "others".
 const LISTED_NODES_MAX: usize = 5;
@@ -74,6 +82,8 @@ pub(crate) fn error_name(error: &Finding) -> &'static str {
 }
 
 /// Returns whether an error is a step from a fault to `harm`, and not a symptom or a bystander.
+/// `can_miss_writes` says that read and write quorums need not overlap. See `error_name` for what
+/// the IDs mean.
 pub(crate) fn is_link(error: &Finding, harm: Harm, can_miss_writes: bool) -> bool {
     match error.property {
         "elected"
@@ -88,6 +98,7 @@ pub(crate) fn is_link(error: &Finding, harm: Harm, can_miss_writes: bool) -> boo
         | "breaker open" => false,
         // If quorums need not overlap, a stale read needs no other error.
         "old copy" => can_miss_writes,
+        // Timeouts and slow or failed attempts explain something only if they point to a node.
         "asked in vain" | "slow answer" | "failed attempts" => error.subject != Subject::World,
         // Losing or delaying messages is never enough to break a guarantee.
         "away" | "dropped messages" | "background loss" | "overdue message" | "cut apart"
@@ -141,17 +152,15 @@ pub(crate) fn is_term(error: &Finding) -> bool {
         "detection delay",
         "still heard",
     ];
-    error.is_from_oracle() && error.property != "impaired" || TERMS.contains(&error.property)
+    (error.is_from_oracle() && error.property != "impaired") || TERMS.contains(&error.property)
 }
 
+/// Says in parentheses when a state ended, or how often an event occurred in the run.
 fn describe_ending(kind: &ConditionKind, ending: Ending) -> String {
     let Ending::Total(counted, count, last) = ending else {
         let is_quorum = matches!(kind, ConditionKind::QuorumLost { .. });
-        return format!(
-            " ({} {})",
-            if is_quorum { "a quorum is back at" } else { "until" },
-            ending.at()
-        );
+        let prefix = if is_quorum { "a quorum is back at" } else { "until" };
+        return format!(" ({prefix} {})", ending.at());
     };
     let total = match counted {
         Counted::Decisions(..) if count == 1 => return String::new(),
@@ -168,36 +177,29 @@ fn describe_ending(kind: &ConditionKind, ending: Ending) -> String {
     format!(" ({total} in the run, the last at {last})")
 }
 
-/// Picks the form of a verb or noun that agrees with a number.
-const fn inflect(number: usize, one: &'static str, many: &'static str) -> &'static str {
-    if number == 1 { one } else { many }
-}
-
 /// Returns the verb phrase for an impairment, such as "is down" or "are down", to agree with the
 /// number of `nodes`.
-const fn impairment_phrase(impairment: Impairment, nodes: usize) -> &'static str {
+fn impairment_phrase(impairment: Impairment, nodes: usize) -> &'static str {
     match impairment {
-        Impairment::Down => inflect(nodes, "is down", "are down"),
-        Impairment::Paused => inflect(nodes, "is paused", "are paused"),
+        Impairment::Down => agree(nodes, "is down", "are down"),
+        Impairment::Paused => agree(nodes, "is paused", "are paused"),
         Impairment::DiskBlocked => {
-            inflect(nodes, "is blocked on its disk", "are blocked on their disks")
+            agree(nodes, "is blocked on its disk", "are blocked on their disks")
         }
-        Impairment::Partitioned => inflect(nodes, "is partitioned", "are partitioned"),
+        Impairment::Partitioned => agree(nodes, "is partitioned", "are partitioned"),
         Impairment::CannotSend => {
-            inflect(nodes, "cannot send to a majority", "cannot send to the others")
+            agree(nodes, "cannot send to a majority", "cannot send to the others")
         }
-        Impairment::Withholds => {
-            inflect(nodes, "withholds its messages", "withhold their messages")
-        }
+        Impairment::Withholds => agree(nodes, "withholds its messages", "withhold their messages"),
         Impairment::CannotReceive => {
-            inflect(nodes, "cannot receive from a majority", "cannot receive from the others")
+            agree(nodes, "cannot receive from a majority", "cannot receive from the others")
         }
-        Impairment::Byzantine => inflect(nodes, "is Byzantine", "are Byzantine"),
-        Impairment::Slow => inflect(nodes, "is slow", "are slow"),
-        Impairment::SlowDisk => inflect(nodes, "has a slow disk", "have slow disks"),
-        Impairment::LosesMessages => inflect(nodes, "loses messages", "lose messages"),
-        Impairment::SlowLinks => inflect(nodes, "has slow links", "have slow links"),
-        Impairment::Gray => inflect(nodes, "has a gray failure", "have a gray failure"),
+        Impairment::Byzantine => agree(nodes, "is Byzantine", "are Byzantine"),
+        Impairment::Slow => agree(nodes, "is slow", "are slow"),
+        Impairment::SlowDisk => agree(nodes, "has a slow disk", "have slow disks"),
+        Impairment::LosesMessages => agree(nodes, "loses messages", "lose messages"),
+        Impairment::SlowLinks => agree(nodes, "has slow links", "have slow links"),
+        Impairment::Gray => agree(nodes, "has a gray failure", "have a gray failure"),
     }
 }
 
@@ -206,12 +208,12 @@ const fn impairment_phrase(impairment: Impairment, nodes: usize) -> &'static str
 pub(crate) struct Narrator {
     protocol: Characteristics,
     terms: &'static Terminology,
-    layout: Option<ServiceGraph>,
+    graph: Option<ServiceGraph>,
     /// The number of nodes in the cluster.
     cluster_size: usize,
     /// Whether the rule that a client waits for matching replies is ever off.
     trusts_one_reply: bool,
-    messages: &'static [&'static crate::sim::MessageKind],
+    messages: &'static [&'static MessageKind],
     values: ValueNames,
 }
 
@@ -224,162 +226,181 @@ struct SentenceContext<'a> {
     peer: String,
     /// The formatted names of all nodes involved, such as `n1 and n2`.
     all_nodes: String,
+    /// The number of names in `all_nodes`. A whole service counts as one.
     node_count: usize,
 }
 
 impl SentenceContext<'_> {
-    /// Picks the form of a verb that agrees with `all_nodes`.
-    const fn verb(&self, one: &'static str, many: &'static str) -> &'static str {
-        inflect(self.node_count, one, many)
+    /// Picks the form of a verb or noun that agrees with `all_nodes`.
+    fn agree(&self, singular: &'static str, plural: &'static str) -> &'static str {
+        agree(self.node_count, singular, plural)
     }
 
     /// Returns the names of all nodes involved, followed by a clause such as `, which is down,` if
     /// `impairment` is set.
     fn nodes_with_impairment(&self, impairment: Option<Impairment>) -> String {
-        let clause = impairment
-            .filter(|it| *it != Impairment::Gray)
-            .map(|it| format!(", which {},", impairment_phrase(it, self.node_count)));
-        format!("{}{}", self.all_nodes, clause.unwrap_or_default())
+        match impairment {
+            None | Some(Impairment::Gray) => self.all_nodes.clone(),
+            Some(impairment) => {
+                let state = impairment_phrase(impairment, self.node_count);
+                format!("{}, which {state},", self.all_nodes)
+            }
+        }
     }
 }
 
 impl Narrator {
     pub fn new(scenario: &Scenario, is_custom: bool, values: ValueNames) -> Narrator {
-        let (protocol, terms) =
-            (scenario.characteristics(is_custom), &scenario.protocol.entry().words);
+        let entry = scenario.protocol.entry();
         Narrator {
-            protocol,
-            terms,
-            layout: scenario.service_graph(),
+            protocol: scenario.characteristics(is_custom),
+            terms: &entry.words,
+            graph: scenario.service_graph(),
             cluster_size: scenario.nodes.into(),
-            messages: if is_custom { &[] } else { scenario.protocol.entry().messages },
-            trusts_one_reply: scenario
-                .switches
-                .iter()
-                .any(|it| it.switch == crate::mechanisms::rules::MATCHING_REPLIES && !it.on),
+            messages: if is_custom { &[] } else { entry.messages },
+            trusts_one_reply: scenario.is_switched_off(MATCHING_REPLIES),
             values,
         }
     }
 
     /// Identifies the service of which a node is an instance, if the scenario has services.
     pub fn service(&self, node: Address) -> Option<usize> {
-        Some(usize::from(self.layout.as_ref()?.of(node)?.first))
+        Some(usize::from(self.graph.as_ref()?.of(node)?.first))
     }
 
     /// Converts a step into a `Finding`, whose text has its count or end time.
     pub fn to_finding(&self, step: &Step<'_>, ending: Option<Ending>) -> Finding {
-        let (main, first) = (step.main(), step.first());
-        let text =
-            main.finding().map_or_else(|| self.sentence(step), |it| self.values.rename(&it.text));
-        let ending = ending.map(|it| describe_ending(&main.fact.kind, it)).unwrap_or_default();
-        let rule = self.protocol_rule(&main.fact).map(|it| format!(". {it}")).unwrap_or_default();
-        let text = format!("{text}{ending}{rule}");
-        let Some(finding) = main.finding() else {
-            let node = match &main.fact.kind {
-                // Attempts that fail for a known reason are more than a symptom.
-                ConditionKind::Attempts(fates) => fates
-                    .first()
-                    .filter(|it| it.0.has_reason())
-                    .and_then(|it| it.1.first().copied()),
-                _ => main.fact.node,
-            };
-            return Finding {
-                property: main.fact.kind.id(),
-                grade: Severity::Deviation,
-                subject: node.map_or(Subject::World, Subject::Node),
-                at: first.began(),
-                event: first.first().event,
-                evidence: vec![first.first().event],
-                text,
-            };
+        let condition = step.main();
+        let mut text = match condition.finding() {
+            Some(finding) => self.values.rename(&finding.text),
+            None => self.sentence(step),
         };
-        Finding { text, ..finding.clone() }
+        if let Some(ending) = ending {
+            text.push_str(&describe_ending(&condition.fact.kind, ending));
+        }
+        if let Some(rule) = self.protocol_rule(&condition.fact) {
+            text = format!("{text}. {rule}");
+        }
+        if let Some(finding) = condition.finding() {
+            return Finding { text, ..finding.clone() };
+        }
+
+        let earliest = step.first();
+        let event = earliest.first().event;
+        Finding {
+            property: condition.fact.kind.id(),
+            grade: Severity::Deviation,
+            subject: subject_node(&condition.fact).map_or(Subject::World, Subject::Node),
+            at: earliest.began(),
+            event,
+            evidence: vec![event],
+            text,
+        }
     }
 
     /// Describes a step without counts, times or request ids.
     pub fn sentence(&self, step: &Step<'_>) -> String {
         let fact = &step.main().fact;
-        let is_one = matches!(fact.kind, ConditionKind::RoleImpaired { .. });
-        let nodes = if is_one { Vec::from_iter(fact.node) } else { Vec::from_iter(step.nodes()) };
-        let node_count = if self.whole_service(&nodes).is_some() { 1 } else { nodes.len() };
-        let (node, peer, all_nodes) =
-            (self.format_nodes(fact.node), self.format_nodes(fact.peer), self.format_nodes(nodes));
-        let subjects = SentenceContext { step, fact, node, peer, all_nodes, node_count };
-        let mut families = leaders_and_quorums::SENTENCES
+        // The sentence on an impaired role, such as the leader, is about one node only.
+        let nodes = match fact.kind {
+            ConditionKind::RoleImpaired { .. } => Vec::from_iter(fact.node),
+            _ => Vec::from_iter(step.nodes()),
+        };
+        let context = SentenceContext {
+            step,
+            fact,
+            node: self.format_nodes(fact.node),
+            peer: self.format_nodes(fact.peer),
+            node_count: if self.whole_service(&nodes).is_some() { 1 } else { nodes.len() },
+            all_nodes: self.format_nodes(nodes),
+        };
+        let mut writers = leaders_and_quorums::SENTENCES
             .iter()
             .chain(messages_and_requests::SENTENCES)
             .chain(attempts::SENTENCES)
             .chain(capacity::SENTENCES)
             .chain(data_and_clocks::SENTENCES);
-        let text = families.find_map(|describe| describe(self, &subjects)).unwrap_or_default();
-        // A state that few of the harmed requests met must not read as if it lasted.
-        match fact.kind {
-            _ if !step.is_marginal() || step.main().state().is_none() => text,
-            ConditionKind::InRotation(..) | ConditionKind::ReportedInRotation => text,
-            _ => format!("for a while, {text}"),
-        }
+        let text = writers.find_map(|write| write(self, &context)).unwrap_or_default();
+
+        // Prefix "for a while" to a state that affected few of the harmed requests, so that the
+        // user does not assume that it lasted. Sentences on load balancer rotation are exempt.
+        let is_brief_state = step.is_marginal() && step.main().state().is_some();
+        let is_about_rotation =
+            matches!(fact.kind, ConditionKind::InRotation(..) | ConditionKind::ReportedInRotation);
+        if is_brief_state && !is_about_rotation { format!("for a while, {text}") } else { text }
     }
 
     /// Extends `statement`, which is about the node of an oracle's finding, to the other nodes of
     /// the step.
     pub fn extend_to_all(&self, step: &Step<'_>, statement: String) -> String {
-        let (fact, mut nodes) = (&step.main().fact, step.nodes());
+        let fact = &step.main().fact;
+        let mut nodes = step.nodes();
         if nodes.len() < 2 || fact.peer.is_some() {
             return statement;
         }
         // Only the finding that a node is impaired has a label.
         if !fact.label.is_empty() {
-            let who = match self.whole_service(&Vec::from_iter(step.nodes())) {
+            let subject = match self.whole_service(&Vec::from_iter(step.nodes())) {
                 Some(service) => format!("every instance of {service}"),
                 None => format!("each of {}", self.format_nodes(nodes)),
             };
-            return format!("{who} is impaired: {}", note_text(fact.label));
+            return format!("{subject} is impaired: {}", note_text(fact.label));
         }
-        nodes.retain(|it| Some(*it) != fact.node);
+        nodes.retain(|node| Some(*node) != fact.node);
         format!("{statement} (likewise {})", self.format_nodes(nodes))
     }
 
     /// Returns a sentence on which rule or setting makes a condition harmful, if one applies.
-    pub fn protocol_rule(&self, Fact { kind, node, peer, .. }: &Fact) -> Option<String> {
-        let protocol = &self.protocol;
-        Some(match (kind, protocol.on_silence, protocol.quorum_rule) {
-            (ConditionKind::Timeouts { timeout, .. }, ..) => {
-                self.edge(*peer, *node)?.explain_timeouts(*timeout)?
+    pub fn protocol_rule(&self, fact: &Fact) -> Option<String> {
+        match &fact.kind {
+            ConditionKind::Timeouts { timeout, .. } => {
+                self.edge(fact.peer, fact.node)?.explain_timeouts(*timeout)
             }
-            (ConditionKind::StillWaiting { caller_timeout, callee_timeout }, ..) => {
-                self.edge(*node, *peer)?.explain_waiting(*caller_timeout, *callee_timeout)?
+            ConditionKind::StillWaiting { caller_timeout, callee_timeout } => {
+                self.edge(fact.node, fact.peer)?.explain_waiting(*caller_timeout, *callee_timeout)
             }
-            (ConditionKind::WorkersBlocked { .. }, ..) => {
-                self.edge(*node, *peer)?.about_blocked_workers()?
+            ConditionKind::WorkersBlocked { .. } => {
+                self.edge(fact.node, fact.peer)?.explain_deadlock()
             }
-            (ConditionKind::BadRead { .. }, _, QuorumRule::ReadWrite { read, write, .. })
-                if protocol.quorum_rule.can_miss_writes(self.cluster_size) =>
+            ConditionKind::BadRead { .. } => self.read_rule(),
+            ConditionKind::UnfinishedWrite { .. } => {
+                let QuorumRule::ReadWrite { write, .. } = self.protocol.quorum_rule else {
+                    return None;
+                };
+                Some(format!("A read can miss a write that is on fewer than W = {write} replicas"))
+            }
+            ConditionKind::Decided { kind: DecisionKind::DropsRumour(_), .. } => {
+                Some("Anti-entropy, which would repair the gap, is off".to_owned())
+            }
+            ConditionKind::ClockJump(_) | ConditionKind::ClockDrift(_)
+                if matches!(self.protocol.on_silence, Some(TimeoutReaction::Phi)) =>
             {
-                format!(
-                    "With R = {read} and W = {write} of {}, a read can miss a write",
-                    self.cluster_size
-                )
+                Some("The detector measures the gaps between heartbeats on this clock".to_owned())
             }
-            (ConditionKind::UnfinishedWrite { .. }, _, QuorumRule::ReadWrite { write, .. }) => {
-                format!("A read can miss a write that is on fewer than W = {write} replicas")
-            }
-            (ConditionKind::BadRead { .. }, ..) if protocol.has_views && !self.trusts_one_reply => {
-                "A client accepts any f + 1 matching replies".to_owned()
-            }
-            (ConditionKind::Decided { kind: DecisionKind::DropsRumour(_), .. }, ..) => {
-                "Anti-entropy, which would repair the gap, is off".to_owned()
-            }
-            (
-                ConditionKind::ClockJump(_) | ConditionKind::ClockDrift(_),
-                Some(TimeoutReaction::Phi),
-                _,
-            ) => "The detector measures the gaps between heartbeats on this clock".to_owned(),
-            _ => return None,
-        })
+            _ => None,
+        }
     }
 
+    /// Returns a sentence on the rule that lets a read return a wrong value, if there is one.
+    fn read_rule(&self) -> Option<String> {
+        let replicas = self.cluster_size;
+        let quorum_rule = self.protocol.quorum_rule;
+        if let QuorumRule::ReadWrite { read, write, .. } = quorum_rule
+            && quorum_rule.can_miss_writes(replicas)
+        {
+            return Some(format!(
+                "With R = {read} and W = {write} of {replicas}, a read can miss a write"
+            ));
+        }
+        if self.protocol.has_views && !self.trusts_one_reply {
+            return Some("A client accepts any f + 1 matching replies".to_owned());
+        }
+        None
+    }
+
+    /// Returns the dependency between the services of two nodes.
     fn edge(&self, caller: Option<Address>, callee: Option<Address>) -> Option<Edge<'_>> {
-        Edge::new(self.layout.as_ref()?, caller?, callee?)
+        Edge::new(self.graph.as_ref()?, caller?, callee?)
     }
 
     /// Formats a list of nodes. If they are exactly the instances of one service, returns the
@@ -398,27 +419,42 @@ impl Narrator {
         if let Some(service) = self.whole_service(&nodes) {
             return service.to_owned();
         }
-        if self.layout.is_none() && nodes.len() > 1 && nodes.iter().all(|node| !node.is_node()) {
+        if self.graph.is_none() && nodes.len() > 1 && nodes.iter().all(|node| !node.is_node()) {
             return "clients".to_owned();
         }
-        let mut named: Vec<String> = nodes.iter().map(Address::to_string).collect();
-        if named.len() > LISTED_NODES_MAX {
-            named.truncate(LISTED_NODES_MAX - 2);
-            named.push("others".to_owned());
+        let mut names: Vec<String> = nodes.iter().map(Address::to_string).collect();
+        if names.len() > LISTED_NODES_MAX {
+            // Name two fewer than the maximum, and summarise the rest.
+            names.truncate(LISTED_NODES_MAX - 2);
+            names.push("others".to_owned());
         }
-        english::list(&named, conjunction)
+        english::list(&names, conjunction)
     }
 
+    /// Returns the name of the service whose instances are exactly `nodes`, if there is one.
     fn whole_service(&self, nodes: &[Address]) -> Option<&str> {
-        let service = self.layout.as_ref()?.of(*nodes.first()?)?;
+        let service = self.graph.as_ref()?.of(*nodes.first()?)?;
         service.copies().eq(nodes.iter().copied()).then_some(&service.name)
     }
 
     /// Returns the name of the node's service, or the node's own name if it belongs to no service.
     fn service_name(&self, node: Option<Address>) -> String {
-        let service = self.layout.as_ref().zip(node).and_then(|(layout, node)| layout.of(node));
-        service.map_or_else(|| self.format_nodes(node), |service| service.name.clone())
+        if let Some(graph) = &self.graph
+            && let Some(service) = node.and_then(|node| graph.of(node))
+        {
+            return service.name.clone();
+        }
+        self.format_nodes(node)
     }
+}
+
+/// Returns the node that the finding made from `fact` is about.
+fn subject_node(fact: &Fact) -> Option<Address> {
+    let ConditionKind::Attempts(outcomes) = &fact.kind else { return fact.node };
+    // Give attempts a node only if they failed for a known reason. `is_link` then counts them as a
+    // step towards the failure, and not as a mere symptom.
+    let (outcome, nodes) = outcomes.first()?;
+    if outcome.has_reason() { nodes.first().copied() } else { None }
 }
 
 /// A function that writes the sentence for one family of conditions, such as elections. It returns

@@ -1,0 +1,201 @@
+//! Turns a group of abnormal conditions into a [`Step`] of an explanation, and decides how relevant
+//! that step is to the failure.
+//!
+//! A step starts with the importance of its kind of condition, and is demoted if it had little to
+//! do with this failure. For an outage, that depends on how many of the *harmed* (failed, slow or
+//! incomplete) requests it held up. A step is *on the path* if it helped to bring about the
+//! failure.
+//!
+//! Importance runs from `Deciding` through `Key` and `Supporting` to `Minor`, and the more
+//! important compares as smaller. A step is *marginal* if it held up few of the harmed requests.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use super::condition_kind::{ConditionKind, ExplainedFailures, Importance};
+use super::condition_log::{Condition, ConditionLog};
+use super::exposure::{self, Exposure, Reach};
+use super::select_relevant::Failure;
+use super::step::{Share, Step};
+use super::{fault_links, violation};
+use crate::sim::{DecisionKind, FaultId};
+
+/// A step is on the path to an outage if it held up at least this percentage of the harmed
+/// requests.
+pub(super) const ON_PATH_PERCENT: usize = 50;
+/// A step that held up fewer than this percentage is not what decided an outage.
+const MARGINAL_PERCENT: usize = 25;
+
+impl Failure<'_> {
+    /// Makes a step of `conditions`, which share a sentence.
+    pub(super) fn step<'a>(
+        &self,
+        mut conditions: Vec<&'a Condition>,
+        exposure: &Exposure<'_>,
+    ) -> Step<'a> {
+        self.put_main_condition_first(&mut conditions);
+        let mut step = Step::of(conditions);
+        step.weight = step.conditions.iter().map(|condition| condition.extent(self.period)).sum();
+        step.faults = self.faults_shown_by(&step);
+        if self.is_single_violation {
+            step.link = violation::link(&step, self.is_ancestor);
+        }
+
+        match exposure::reach(step.main(), self.is_partial) {
+            // No request waits on a reaction or a symptom.
+            Reach::Nothing => step.demote_to(Importance::Supporting),
+            _ if self.harmed.is_empty() => self.weigh_without_requests(&mut step, exposure.log),
+            reach => self.weigh_by_requests(&mut step, reach, exposure),
+        }
+        step
+    }
+
+    /// Puts first the condition that the step's sentence should describe.
+    fn put_main_condition_first(&self, conditions: &mut [&Condition]) {
+        // Prefer the longest condition. For a single violation, first prefer one at the node that
+        // the violation happened to, and then one that is its causal ancestor.
+        let victim = self.focus.victim;
+        conditions.sort_by_key(|condition| {
+            let is_at_victim =
+                self.is_single_violation && victim.is_some() && condition.fact.node == victim;
+            let is_ancestor =
+                self.is_single_violation && (self.is_ancestor)(condition.first().event);
+            Reverse((is_at_victim, is_ancestor, condition.extent(self.period)))
+        });
+        if self.is_single_violation {
+            return;
+        }
+
+        // If the longest condition of an outage recurs, describe its first occurrence.
+        let longest = &conditions[0].fact;
+        let repeats = conditions.iter().enumerate().filter(|(_, condition)| {
+            condition.fact.node == longest.node && condition.fact.peer == longest.peer
+        });
+        if let Some((earliest, _)) = repeats.min_by_key(|(_, condition)| condition.first()) {
+            conditions.swap(0, earliest);
+        }
+    }
+
+    /// Returns the blamed faults whose effects the step's sentence shows.
+    fn faults_shown_by(&self, step: &Step<'_>) -> BTreeSet<FaultId> {
+        // Of a quorum that is lost in stages, the sentence describes only the first.
+        let facts = step.conditions.iter().map(|condition| &condition.fact);
+        let described = facts.filter(|fact| fact.kind == *step.kind());
+        let shown = self.primitives.iter().filter(|(fault, primitive)| {
+            described.clone().any(|fact| fault_links::shows(fact, *fault, primitive))
+        });
+        shown.map(|(fault, _)| *fault).collect()
+    }
+
+    /// Weighs a step of a failure that has no harmed requests to measure it by.
+    fn weigh_without_requests(&self, step: &mut Step<'_>, log: &ConditionLog) {
+        step.is_on_path = step.importance < Importance::Minor;
+        // A safety violation is not explained by what happened to other requests, or alongside it.
+        if self.class != ExplainedFailures::Liveness {
+            if violation::is_about_other_request(step) {
+                step.is_on_path = false;
+            }
+            if violation::is_bystander(step, log, self.class) {
+                step.is_on_path = false;
+                step.demote_to(Importance::Minor);
+            }
+        }
+        // Load that a queue creates by redelivering is a result of its problem, and not the cause.
+        if self.focus.is_of_queue && violation::follows_redelivery(step, log) {
+            step.is_on_path = false;
+            step.demote_to(Importance::Supporting);
+        }
+        // That the leader is impaired only repeats the fault, unless requests wait for it.
+        if matches!(step.kind(), ConditionKind::RoleImpaired { .. })
+            && (self.causes.is_some() || self.focus.is_abort)
+        {
+            step.demote_to(Importance::Supporting);
+        }
+    }
+
+    /// Weighs a step of an outage by the share of the harmed requests that it held up.
+    fn weigh_by_requests(&self, step: &mut Step<'_>, reach: Reach, exposure: &Exposure<'_>) {
+        if let ConditionKind::Decided { kind: DecisionKind::StaysInDoubt(_), .. } = step.kind() {
+            // An in-doubt participant is blocked if its coordinator is faulty, in which case the
+            // step shows a fault. Otherwise it is only waiting for the outcome as usual.
+            if step.faults.is_empty() {
+                step.demote_to(Importance::Supporting);
+            }
+            return;
+        }
+        let Some(percent) = exposure.percent(&step.conditions) else {
+            if step.kind().is_common_side_effect() {
+                step.demote_to(Importance::Supporting);
+            }
+            return;
+        };
+        step.is_on_path = percent >= ON_PATH_PERCENT;
+        step.share = if percent < MARGINAL_PERCENT { Share::Few } else { Share::Many };
+
+        // A step that held up few requests, or a single decision, may still have set off the
+        // outage, so it can stay a key step. The first cannot have done so if it is late (a quarter
+        // of the harmed requests had already ended), or if it affects only the requests that it
+        // names. The second cannot if it is late and not on the path.
+        let first_quarter_ended = self.harmed[self.harmed.len() / 4].period.end;
+        let is_late = first_quarter_ended < step.began();
+        let is_one_decision = step.is_decision() && step.count() == 1;
+        let cannot_be_trigger = (step.is_marginal() && (is_late || reach == Reach::Named))
+            || (is_one_decision && is_late && !step.is_on_path);
+        if cannot_be_trigger {
+            step.demote_to(Importance::Supporting);
+        } else if is_one_decision || (step.is_marginal() && !step.is_over_capacity()) {
+            step.demote_to(Importance::Key);
+        }
+    }
+
+    /// Returns a sort key that puts the most relevant steps first. Among equally relevant steps,
+    /// the latest comes first when explaining a single violation, and the earliest when explaining
+    /// an outage.
+    pub(super) fn rank(&self, step: &Step<'_>) -> impl Ord + use<> {
+        let is_optional = !self.requires(step.main());
+        let restates_fault = !self.is_single_violation && step.kind().is_obvious();
+        let is_series = step.main().state().is_none();
+        let weight = self.weight_for_ranking(step);
+
+        // An abort is the exception, because the first thing that goes wrong dooms a transaction.
+        let prefers_latest = self.is_single_violation && !self.focus.is_abort;
+        let began = step.began().0;
+        // Subtracting from the maximum reverses the order.
+        let time = if prefers_latest { u64::MAX - began } else { began };
+        // The criteria, strongest first. `false` sorts first, so each flag counts against the step.
+        (
+            step.importance,
+            step.is_marginal(),
+            is_optional,
+            restates_fault,
+            weight == 0,
+            self.is_unrelated_decision(step),
+            is_series,
+            Reverse(weight),
+            time,
+        )
+    }
+
+    fn weight_for_ranking(&self, step: &Step<'_>) -> u64 {
+        if self.is_single_violation && step.importance == Importance::Deciding {
+            // The size of what led to one violation does not matter.
+            step.weight.min(1)
+        } else if matches!(step.kind(), ConditionKind::RequestMessageLost { .. }) {
+            // Copies and retransmissions are one loss.
+            step.weight.checked_div(step.count()).unwrap_or(0)
+        } else {
+            step.weight
+        }
+    }
+
+    /// Returns whether a step is a decision that does not concern the failure itself, nor, in an
+    /// outage, a node that the faults affected.
+    fn is_unrelated_decision(&self, step: &Step<'_>) -> bool {
+        let is_about_target = match (self.causes, step.fact().peer) {
+            (Some(causes), Some(peer)) => causes.targets.contains(&peer),
+            _ => false,
+        };
+        matches!(step.kind(), ConditionKind::Decided { concerns_failure: false, .. })
+            && (self.is_single_violation || !is_about_target)
+    }
+}
